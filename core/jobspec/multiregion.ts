@@ -1,9 +1,7 @@
 /** Derives the job of each region from a job with a `multiregion` block, and checks that block. */
 import { ownMember } from "#core/base";
-import { type Job, JOB_REGIONS_MAX, type JobDraft, type SharedValues } from "#core/model";
+import { failureModes, type Job, JOB_REGIONS_MAX, type JobDraft, type SharedValues } from "#core/model";
 import { failed, type Problems, quoted, repeated, when } from "./problems.ts";
-
-const FAILURE_MODES = ["", "fail_all", "fail_local"];
 
 /** Applies the values of a region's block to a job. Regions that are not listed get the job as it is. */
 export function regionalDraft(draft: JobDraft, region: string): JobDraft {
@@ -75,7 +73,10 @@ export function multiregionProblems({ multiregion }: Pick<JobDraft, "multiregion
       [names.includes(""), "Every region needs a name"],
       [regions.some(({ count }) => (count ?? 0) < 0), "The count of a region cannot be negative"],
       [(multiregion.strategy?.maxParallel ?? 0) < 0, "max_parallel cannot be negative"],
-      [!FAILURE_MODES.includes(onFailure), `on_failure must be "fail_all" or "fail_local", not ${quoted(onFailure)}`],
+      [
+        !failureModes.some((mode) => mode === onFailure),
+        `on_failure must be "fail_all" or "fail_local", not ${quoted(onFailure)}`,
+      ],
     ),
     ...repeated(names).map((name) => `Region ${quoted(name)} is listed more than once`),
   ]);

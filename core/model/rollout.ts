@@ -1,11 +1,27 @@
 /** Declares the rollout of a job across regions. docs/decisions/0130-regions-take-turns.md explains the protocol. */
-import { bool, type InferFields, instantMs, int, list, ref, struct, type Struct, text, word } from "#core/schema";
+import {
+  bool,
+  type InferFields,
+  instantMs,
+  int,
+  list,
+  openWord,
+  ref,
+  struct,
+  type Struct,
+  text,
+  word,
+} from "#core/schema";
 import { JobSubmission } from "./job-submission.ts";
 import { Job } from "./job.ts";
 import { deploymentStatuses, isDeploymentActive } from "./words.ts";
 
 /** The maximum number of regions in a `multiregion` block. */
 export const JOB_REGIONS_MAX = 32;
+
+/** The values of `on_failure`. Without one, a failure ends the rollout in the regions after the failed one. */
+export const failureModes = ["", "fail_all", "fail_local"] as const;
+export type FailureMode = (typeof failureModes)[number];
 
 const rolloutRegionFields = {
   name: text(1),
@@ -44,7 +60,7 @@ const rolloutFields = {
     ref.of(() => RolloutRegion),
   ),
   maxParallel: int(7),
-  onFailure: text(8),
+  onFailure: openWord<FailureMode>(8),
   evalPriority: int(9),
   noShutdownDelay: bool(10),
   /** Whether the coordinator has checked a credential that is valid in all regions. */

@@ -1,3 +1,4 @@
+import type { FailureMode } from "#core/model";
 import type { JobWish } from "./messages.ts";
 
 /** A change of a job in several regions, as the coordinator receives it. */
@@ -6,7 +7,7 @@ export interface RolloutRequest {
   /** The regions that are to run the job, in the order of their turns. A global stop has none. */
   readonly targets: readonly string[];
   readonly maxParallel: number;
-  readonly onFailure: string;
+  readonly onFailure: FailureMode;
   readonly noShutdownDelay: boolean;
   /** The modify index that the job must have in each of these regions. 0 means that it must not exist. */
   readonly checkIndexes: ReadonlyMap<string, number>;

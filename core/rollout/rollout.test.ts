@@ -172,7 +172,7 @@ describe("a failure in the second region", () => {
   });
 
   test("with fail_all and auto_revert, returns every region to its stable version", async () => {
-    const shape = { onFailure: "fail_all", update: { AutoRevert: true } };
+    const shape = { onFailure: "fail_all" as const, update: { AutoRevert: true } };
     const world = await running(shape);
     world.run("eu", web("two", { ...shape, breaksIn: ["us"] }));
     expect(await after(world, 70)).toMatchInlineSnapshot(`

@@ -1,6 +1,7 @@
 import { uncheckedCaller } from "#core/acl";
 import { type Logger, noLeader, ok, Prng, type Result } from "#core/base";
 import type { Command } from "#core/fsm";
+import type { FailureMode } from "#core/model";
 import type { JobWish, RolloutAccepted, RolloutRequest } from "#core/rollout";
 import type { ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
@@ -21,7 +22,7 @@ export interface JobShape {
   /** The count in each region. */
   readonly count?: number;
   readonly maxParallel?: number;
-  readonly onFailure?: string;
+  readonly onFailure?: FailureMode;
   /** Fields of the group's `update` block and of the job, as the API spells them. */
   readonly update?: object;
   readonly job?: object;
@@ -132,7 +133,7 @@ export class RegionsWorld {
   }
 
   stop(region: string, operation: "stop" | "purge"): void {
-    const rollout = { targets: [], maxParallel: 0, onFailure: "", checkIndexes: new Map() };
+    const rollout = { targets: [], maxParallel: 0, onFailure: "" as const, checkIndexes: new Map() };
     void this.#submit(region, { operation, job: "" }, rollout);
   }
 

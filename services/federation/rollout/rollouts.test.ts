@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isDeploymentActive, type Job, ownPartOf } from "#core/model";
+import { failureModes, isDeploymentActive, type Job, ownPartOf } from "#core/model";
 import { type JobShape, RegionsWorld } from "#test/rollouts";
 
 const names = ["eu", "us", "ap", "sa"];
@@ -53,7 +53,7 @@ test.each(Array.from({ length: SEEDS }, (_, at) => at + 1))(
         regions: [...names.slice(first), ...names.slice(0, first)],
         text: String(++count),
         maxParallel,
-        onFailure: ["", "fail_all", "fail_local"][random.below(3)] as string,
+        onFailure: failureModes[random.below(3)] ?? "",
         breaksIn: names.filter(() => random.below(8) === 0),
         update: { AutoRevert: true },
       };

@@ -1,7 +1,7 @@
 /** Turns requests about a job that runs in several regions into rollouts. */
 import { err, ok, type Result } from "#core/base";
 import { listed, multiregionProblems, sharedDraft } from "#core/jobspec";
-import { Job, type JobDraft, ownPartOf, RolloutProgress, targetsOf } from "#core/model";
+import { failureModes, Job, type JobDraft, ownPartOf, RolloutProgress, targetsOf } from "#core/model";
 import type { JobWish, RolloutRequest } from "#core/rollout";
 import type { Store } from "#core/store";
 import { encodeJson, encodeJsonDraft, jsonReader } from "#core/wire";
@@ -68,7 +68,7 @@ export async function registerInRegions(
   const options = { submission, preserveCounts, preserveResources, evalPriority, policyOverride: policyOverride.value };
   const wish = { namespace, jobId: draft.id ?? "", operation, job: encodeJsonDraft(Job, draft), ...options };
   const { maxParallel, onFailure } = draft.multiregion?.strategy ?? {};
-  const strategy = { maxParallel: maxParallel ?? 0, onFailure: onFailure ?? "" };
+  const strategy = { maxParallel: maxParallel ?? 0, onFailure: failureModes.find((mode) => mode === onFailure) ?? "" };
   const rollout = { targets, ...strategy, noShutdownDelay: false, checkIndexes: checkIndexes.value };
   return submit(wish, rollout, request, ports);
 }
@@ -118,7 +118,7 @@ export function stopInRegions(
   ports: HttpPorts,
 ): Promise<Result<Registered>> {
   const unused = { job: "", submission: null, preserveCounts: false, preserveResources: false, policyOverride: false };
-  const rollout = { targets: [], maxParallel: 0, onFailure: "", noShutdownDelay, checkIndexes: new Map() };
+  const rollout = { targets: [], maxParallel: 0, onFailure: "" as const, noShutdownDelay, checkIndexes: new Map() };
   return submit({ ...stop, ...unused, operation: purge ? "purge" : "stop" }, rollout, request, ports);
 }
 
