@@ -212,6 +212,7 @@ export class Jobs {
     context: AdmissionContext,
     body: string,
     submitter: Submitter,
+    knownWarnings: readonly string[],
   ): Promise<Result<JobValidateResponse>> {
     const { store, policies } = this.#ports;
     const checked = await this.#check(job, context, body, store().admissionPolicies.rows.size > 0);
@@ -225,7 +226,7 @@ export class Jobs {
       driverConfigValidated: true,
       validationErrors: errors.length === 0 ? null : errors,
       error: errors.length === 0 ? "" : listed(errors),
-      warnings: warningText([...checked.value.warnings, ...verdict.value.warnings]),
+      warnings: warningText([...checked.value.warnings, ...knownWarnings, ...verdict.value.warnings]),
     });
   }
 

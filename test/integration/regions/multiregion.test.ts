@@ -53,6 +53,12 @@ test("a planned job is deployed in all regions, each with its own values", { tim
   expect(stale).toMatchObject({ code: 1, out: expect.stringContaining('job already exists in region "eu"') });
 });
 
+test("job validate warns of a region that is not known", async () => {
+  expect(await succeeds(us, "job validate", example)).not.toContain("Warnings");
+  writeFileSync(join(us.folder, "typo.hcl"), readFileSync(example, "utf8").replace('region "ap"', 'region "pa"'));
+  expect(await succeeds(us, "job validate", "typo.hcl")).toMatch(/Region "pa" is not known.* are ap, eu, us\n/);
+});
+
 test("a local token cannot change other regions", { timeout: TIMEOUT_MS }, async () => {
   const { SecretID: token } = await eu.call<{ SecretID: string }>("/v1/acl/token", { Type: "management" });
   const [Job] = await jobs();

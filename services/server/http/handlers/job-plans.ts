@@ -7,7 +7,7 @@ import { redactedPlan } from "../access/redaction.ts";
 import { failed, json, writeHeaders } from "../reply.ts";
 import { decodeBody, decodeSharedBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
-import { removalWarnings } from "./multiregion.ts";
+import { removalWarnings, unknownRegionWarnings } from "./multiregion.ts";
 import { admitSent, contextOf } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
 
@@ -57,7 +57,8 @@ const validate: Handler = async (request, ports) => {
   if (typeof job !== "object" || job === null)
     return failed(err("bad_request", "Job must be specified", { field: "Job" }).failure);
   const context = contextOf(body.value, request, ports);
-  const validated = await ports.jobs.validate(job, context, request.body, submitterOf(request));
+  const warnings = unknownRegionWarnings(job, ports.agent.regions());
+  const validated = await ports.jobs.validate(job, context, request.body, submitterOf(request), warnings);
   return validated.ok ? json(encodeJson(JobValidateResponse, validated.value)) : failed(validated.failure);
 };
 

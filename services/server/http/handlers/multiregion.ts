@@ -1,10 +1,20 @@
 /** Turns requests about a job that runs in several regions into rollouts. */
 import { err, ok, type Result } from "#core/base";
 import { listed, multiregionProblems, sharedDraft } from "#core/jobspec";
-import { failureModes, Job, type JobDraft, ownPartOf, RolloutProgress, targetsOf } from "#core/model";
+import {
+  failureModes,
+  Job,
+  JOB_REGIONS_MAX,
+  type JobDraft,
+  Multiregion,
+  ownPartOf,
+  RolloutProgress,
+  targetsOf,
+} from "#core/model";
 import type { JobWish, RolloutRequest } from "#core/rollout";
+import { ref, struct } from "#core/schema";
 import type { Store } from "#core/store";
-import { encodeJson, encodeJsonDraft, jsonReader } from "#core/wire";
+import { decodeJson, encodeJson, encodeJsonDraft, jsonReader } from "#core/wire";
 import { credentialOf, type Deregistration, type Registered } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
@@ -14,6 +24,7 @@ import type { Handler, Handlers } from "./handler.ts";
 import { submitterOf } from "./submitter.ts";
 
 const readDraft = jsonReader(Job, "draft");
+const JobRegions = struct("Job", { multiregion: ref(1, () => Multiregion, { nullable: true }) });
 
 type Options = Pick<JobWish, "submission" | "preserveCounts" | "preserveResources" | "policyOverride" | "evalPriority">;
 
@@ -43,6 +54,19 @@ export function removalWarnings(store: Store, { namespace, id, multiregion }: Jo
   return peerRegionsOf(store, namespace, id)
     .filter((peer) => !multiregion?.regions?.some(({ name }) => name === peer))
     .map((peer) => `The job no longer lists region ${JSON.stringify(peer)}, and will be stopped there`);
+}
+
+/** An unknown region is no error, because a job may be validated before all its regions have joined. */
+export function unknownRegionWarnings(job: unknown, known: readonly string[]): string[] {
+  const read = decodeJson(JobRegions, job);
+  const regions = (read.ok && read.value.multiregion?.regions) || [];
+  return regions
+    .slice(0, JOB_REGIONS_MAX)
+    .filter(({ name }) => name !== "" && !known.includes(name))
+    .map(
+      ({ name }) =>
+        `Region ${JSON.stringify(name)} is not known, so the job would be refused. The known regions are ${known.join(", ")}`,
+    );
 }
 
 export async function registerInRegions(
