@@ -3,6 +3,7 @@ import type { ApiClient, ApiResponse } from "#core/api";
 import { type Failure, product, type Result } from "#core/base";
 import type { Flags } from "./flags.ts";
 import type { RequestExtras } from "./http-transport.ts";
+import { nameRegion } from "./name-region.ts";
 
 /** The input and output of a command. */
 export interface Io {
@@ -61,8 +62,8 @@ export function fail(context: Context, prefix: string, reason: Failure): number 
  * Prints advice to the error stream. If the program runs under the name `nomad`, it prints nothing, because scripts may
  * rely on Nomad's exact output.
  */
-export function hint({ program, io }: Context, text: string): void {
-  if (program !== product.compatibleName) io.err(`hint: ${text}\n`);
+export function hint({ program, io, api }: Context, text: string): void {
+  if (program !== product.compatibleName) io.err(`hint: ${nameRegion(text, api.region)}\n`);
 }
 
 /** Reports that the command was called incorrectly, and returns the exit code. */

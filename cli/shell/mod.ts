@@ -17,6 +17,7 @@ export { type Context, fail, failUsage, hint, uiHint, wantsColour } from "./cont
 export { type Flag, Flags } from "./flags.ts";
 export { follow } from "./follow.ts";
 export { runProcess } from "./main.ts";
+export { nameRegion } from "./name-region.ts";
 export { runCommand } from "./run.ts";
 export { readInput, readTextFile, writeNewFile } from "./text-file.ts";
 export { untilAnswered } from "./until-answered.ts";

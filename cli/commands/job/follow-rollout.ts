@@ -1,7 +1,7 @@
 import { product } from "#core/base";
 import { type Deployment, isDeploymentActive, JobExplanation, type RegionProgress, RolloutProgress } from "#core/model";
 import { obstaclesText, rolloutTable, timestamp } from "#cli/render";
-import { type Context, fail, hint, untilAnswered } from "#cli/shell";
+import { type Context, fail, hint, nameRegion, untilAnswered } from "#cli/shell";
 
 const POLL_MS = 1000;
 /** The number of polls without a change after which the deploying regions are asked about unplaced allocations. */
@@ -93,7 +93,8 @@ async function explainUnplaced(context: Context, progress: RolloutProgress, expl
     const groups = why.ok ? (why.value.groups ?? []).filter(({ unplaced }) => unplaced > 0) : [];
     if (groups.length === 0) continue;
     explained.add(region);
-    context.io.err(`\nRegion ${region} cannot place all allocations.\n${groups.map(obstaclesText).join("\n\n")}\n`);
+    const obstacles = nameRegion(groups.map(obstaclesText).join("\n\n"), region);
+    context.io.err(`\nRegion ${region} cannot place all allocations.\n${obstacles}\n`);
   }
 }
 

@@ -167,10 +167,11 @@ function outcome(
 function advice({ program, flags }: Context, path: string, jobModifyIndex: CheckIndex): string {
   const values = flags.list("var").map((value) => `-var=${JSON.stringify(value)} `);
   const files = flags.list("var-file").map((value) => `-var-file=${JSON.stringify(value)} `);
+  const region = flags.text("region") ? `-region=${JSON.stringify(flags.text("region"))} ` : "";
   return `Job Modify Index: ${jobModifyIndex}
 To submit the job with version verification run:
 
-${program} job run -check-index ${jobModifyIndex} ${values.join("")}${files.join("")}${path}
+${program} job run -check-index ${jobModifyIndex} ${region}${values.join("")}${files.join("")}${path}
 
 When running the job with the check-index flag, the job will only be run if the
 job modify index given matches the server-side version. If the index has

@@ -1,7 +1,7 @@
 import { product } from "#core/base";
 import { JobExplanation } from "#core/model";
 import { obstaclesText } from "#cli/render";
-import { type Context, hint } from "#cli/shell";
+import { type Context, hint, nameRegion } from "#cli/shell";
 
 interface JobName {
   readonly id: string;
@@ -26,8 +26,8 @@ export async function showObstacles(context: Context, job: JobName): Promise<voi
   });
   if (!explained.ok) return hintAtWhy(context, job);
   for (const { kind, message, remedy } of explained.value.waits ?? [])
-    if (kind === "quota") io.err(`\n${message}\n${remedy}\n`);
-  for (const group of explained.value.groups ?? []) io.err(`\n${obstaclesText(group)}\n`);
+    if (kind === "quota") io.err(`\n${message}\n${nameRegion(remedy, api.region)}\n`);
+  for (const group of explained.value.groups ?? []) io.err(`\n${nameRegion(obstaclesText(group), api.region)}\n`);
 }
 
 export function whyCommand({ id, namespace }: JobName): string {

@@ -7,6 +7,7 @@ import {
   type Context,
   fail,
   failUsage,
+  nameRegion,
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
@@ -41,7 +42,8 @@ async function run(context: Context): Promise<number> {
   }
   const explained = await api.read("job.why", JobExplanation, options);
   if (!explained.ok) return fail(context, prefix, explained.failure);
-  context.io.out(`${explanationText(explained.value, chosen.value.node !== undefined, context.nowMs())}\n`);
+  const text = explanationText(explained.value, chosen.value.node !== undefined, context.nowMs());
+  context.io.out(`${nameRegion(text, api.region)}\n`);
   return 0;
 }
 

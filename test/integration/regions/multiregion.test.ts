@@ -89,7 +89,9 @@ test("revert, stop and start keep the values of each region", { timeout: TIMEOUT
   await us.call("/v1/job/greeter/scale", { Count: 2, Target: { Group: "web" } });
   await succeeds(ap, "job stop", "-global", "-detach", "greeter");
   await until("all regions stop", async () => (await jobs()).every(({ Stop }) => Stop));
+  expect(await succeeds(eu, "job why", "-region", "us", "greeter")).toContain("`drover job start -region us greeter`");
   await succeeds(eu, "job start", "greeter");
+  expect((await eu.run("job start", "-region", "us", "greeter")).out).toContain("job status -region us greeter`");
   expect(await values()).toEqual(["2 Lisbon", "2 somewhere", "1 somewhere"]);
 });
 
@@ -107,7 +109,9 @@ test("a failure in one region ends the rollout in all, and the command says so",
 test("without its multiregion block, a job stops in the other regions", { timeout: TIMEOUT_MS }, async () => {
   const plain = readFileSync(example, "utf8").replace(/ {2}multiregion \{.*?\n {2}\}\n/s, "");
   writeFileSync(join(us.folder, "plain.hcl"), plain);
-  expect((await us.run("job plan", "plain.hcl")).out).toContain('no longer lists region "eu", and will be stopped');
+  const plan = await us.run("job plan", "-region", "us", "plain.hcl");
+  expect(plan.out).toContain('no longer lists region "eu", and will be stopped');
+  expect(plan.out).toMatch(/job run -check-index \d+ -region="us" plain.hcl/);
   await succeeds(us, "job run", "plain.hcl");
   expect((await jobs()).map(({ Stop, Region }) => `${Region} ${Stop}`)).toEqual([
     "global true",
