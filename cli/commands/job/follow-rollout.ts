@@ -12,7 +12,7 @@ interface JobName {
   readonly jobId: string;
 }
 
-function readRollout({ api }: Context, { namespace, jobId }: JobName) {
+export function readRollout({ api }: Context, { namespace, jobId }: JobName) {
   return api.read("job.rollout", RolloutProgress, { params: { id: jobId }, query: { namespace } });
 }
 

@@ -119,3 +119,28 @@ test("without its multiregion block, a job stops in the other regions", { timeou
     "global true",
   ]);
 });
+
+test("job run notices that a batch job fails in another region", { timeout: TIMEOUT_MS }, async () => {
+  const job = `job "once" {
+  type = "batch"
+  multiregion {
+    region "eu" {}
+    region "us" {}
+  }
+  group "work" {
+    restart { attempts = 0 }
+    task "main" {
+      driver = "raw_exec"
+      config {
+        command = "/bin/sh"
+        args    = ["-c", "test $NOMAD_REGION = eu"]
+      }
+    }
+  }
+}`;
+  writeFileSync(join(eu.folder, "once.hcl"), job);
+  const { code, out } = await eu.run("job run", "once.hcl");
+  expect(out).toMatch(/Monitoring region "eu".*"complete".*Monitoring region "us".*1 of 1 allocation failed/s);
+  expect(out).toContain("alloc logs -region us -stderr");
+  expect(code).toBe(1);
+});
