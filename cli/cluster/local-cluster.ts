@@ -153,7 +153,9 @@ export class LocalCluster {
     const agent = this.#agents.find(({ plan }) => plan.name === name);
     if (!agent) {
       const names = this.#agents.map(({ plan }) => plan.name).join(", ");
-      return err("not_found", `the cluster has no agent ${JSON.stringify(name)}`, { hint: `its agents are ${names}` });
+      return err("not_found", `the cluster has no agent or region ${JSON.stringify(name)}`, {
+        hint: `its regions are ${this.#options.regions.join(", ")}, and its agents are ${names}`,
+      });
     }
     if (action === "start" && agent.isRunning) return ok(`${name} is already running`);
     if (action !== "start" && !agent.isRunning)

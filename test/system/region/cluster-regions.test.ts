@@ -55,6 +55,9 @@ test("the certificate of another region's server cannot open a node stream", asy
 
 test("a client forwards to another region, except while that region is cut off", async () => {
   expect(await send("eu-client-1", "/v1/nodes?region=ap")).toContain("ap-client-1");
+  expect((await act("cut", "pa")).out).toMatch(
+    /no agent or region "pa"\nhint: its regions are eu, .*ap, and its agents/,
+  );
   await act("cut", "ap");
   expect(await send("eu-client-1", "/v1/nodes?region=ap")).toBe("No path to region");
   expect(await send("ap-client-1", "/v1/nodes")).toContain("ap-client-1");
