@@ -1,7 +1,26 @@
-/** Declares the answer to a request with `?region=*`. */
+/** Declares which requests accept `?region=*`, and their answer. */
 import { any, bool, durationNs, type InferFields, int, list, ref, type Struct, struct, text, word } from "#core/schema";
+import type { EndpointName } from "./endpoints.ts";
 
 export const ALL_REGIONS = "*";
+
+export const allRegionsEndpoints: ReadonlySet<EndpointName> = new Set([
+  "jobs.list",
+  "jobs.statuses",
+  "job.read",
+  "job.summary",
+  "job.allocations",
+  "job.evaluations",
+  "job.deployments",
+  "job.deployment",
+  "job.scale.status",
+  "allocations.list",
+  "evaluations.list",
+  "deployments.list",
+  "nodes.list",
+  "services.list",
+  "service.read",
+] as const);
 
 const regionViewFields = {
   region: text(1),

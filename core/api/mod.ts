@@ -1,7 +1,7 @@
 /** Declares the HTTP API: its endpoints, the router, the common query parameters, and a client. */
 export type { Access, NamespaceAccess, OwnedKind } from "./access.ts";
 export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from "./caller.ts";
-export { ALL_REGIONS, AllRegionsAnswer, RegionView } from "./all-regions.ts";
+export { ALL_REGIONS, AllRegionsAnswer, allRegionsEndpoints, RegionView } from "./all-regions.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
 export { callerOf, Connections } from "./connections.ts";

@@ -38,6 +38,15 @@ describe("/v1/openapi.json", () => {
     for (const names of [ids, paths]) expect(names.filter((name, at) => names.indexOf(name) < at)).toEqual([]);
   });
 
+  test("says which requests can be sent to all regions, and describes their answer", async () => {
+    const [jobs, variables] = ["/v1/jobs", "/v1/vars"].map((path) => document.paths[path]?.["get"]);
+    expect(jobs?.["x-drover-all-regions"]?.$ref).toMatch(/\/AllRegionsAnswer$/);
+    expect(jobs?.parameters).toContainEqual({ $ref: "#/components/parameters/indexes" });
+    expect(variables).not.toHaveProperty("x-drover-all-regions");
+    const answer = JSON.parse((await server.send("GET", "/v1/jobs?region=*")).text) as object;
+    expect(Object.keys(answer)).toEqual(document.components.schemas["AllRegionsAnswer"]?.required);
+  });
+
   test("names the capabilities and the body of an endpoint", () => {
     const operation = document.paths["/v1/job/{id}/scale"]?.["post"];
     expect(operation?.["x-drover-capabilities"]).toEqual(["scale-job", "submit-job"]);

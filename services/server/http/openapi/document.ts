@@ -1,4 +1,11 @@
-import { bodyBytesMax, type Endpoint, type EndpointName, endpoints } from "#core/api";
+import {
+  AllRegionsAnswer,
+  allRegionsEndpoints,
+  bodyBytesMax,
+  type Endpoint,
+  type EndpointName,
+  endpoints,
+} from "#core/api";
 import { product } from "#core/base";
 import { accessText, usesNamespace } from "./access-text.ts";
 import { type Contents, contents } from "./contents.ts";
@@ -10,7 +17,9 @@ const PLACEHOLDER = /:([a-z]+)\+?/g;
 const types = { text: "string", bool: "boolean", int: "integer" } as const;
 
 const common = {
-  region: ["text", "the region that answers; by default that of the agent"],
+  region: ["text", "the region that answers; by default that of the agent; some reads accept `*` for all regions"],
+  deadline: ["text", "with `region=*`, the longest wait for a region; `3s` by default, and one minute at most"],
+  indexes: ["text", "with `region=*`, the `Indexes` of the previous answer, to wait for a change in any region"],
   pretty: ["bool", "indent the JSON"],
   namespace: ["text", "the namespace, `default` by default; lists accept `*` for all namespaces"],
   stale: ["bool", "let any server answer from its own state, instead of the leader"],
@@ -94,23 +103,35 @@ function operationOf(name: EndpointName, row: Contents, schemas: Schemas): Opera
     ...rawContent(row.rawBody),
     ...(row.body && { [JSON_TYPE]: { schema: schemas.of(row.body, "input") } }),
   };
+  const isForAllRegions = allRegionsEndpoints.has(name);
+  const notes = [
+    `Needs ${needs}.`,
+    ...(needsAcl ? ["Exists only while access control is on."] : []),
+    ...(isForAllRegions
+      ? [
+          "With `region=*`, the answer is an `AllRegionsAnswer`, which has the usual answer of each region as its `Data`.",
+        ]
+      : []),
+  ];
   return {
     operationId: name,
     summary: help.charAt(0).toUpperCase() + help.slice(1),
-    description: `Needs ${needs}.${needsAcl ? " Exists only while access control is on." : ""}`,
+    description: notes.join(" "),
     tags: [tags.find(([, pattern]) => pattern.test(path))?.[0] ?? "Region"],
-    parameters: parametersOf(endpoints[name], row),
+    parameters: parametersOf(name, row),
     ...((row.body ?? row.rawBody) && {
       requestBody: { description: `At most ${bodyBytesMax(name)} bytes.`, content: body },
     }),
     responses: { ...responsesOf(endpoints[name], row, schemas), default: { $ref: "#/components/responses/refusal" } },
     ...(access.scope === "none" && { security: [] }),
+    ...(isForAllRegions && { "x-drover-all-regions": schemas.of(AllRegionsAnswer, "answer") }),
     "x-drover-endpoint": name,
     "x-drover-capabilities": [...new Set(needs.match(/(?<=`)[\w:-]+(?=`)/g))],
   };
 }
 
-function parametersOf({ path, kind, access, query = {} }: Endpoint, row: Contents): Operation["parameters"] {
+function parametersOf(endpoint: EndpointName, row: Contents): Operation["parameters"] {
+  const { path, kind, access, query = {} }: Endpoint = endpoints[endpoint];
   const inPath = [...path.matchAll(PLACEHOLDER)].map(([whole, name = ""]): Parameter => {
     const description = whole.endsWith("+") ? "may contain slashes" : "one segment of the path";
     return { name, in: "path", required: true, description, schema: { type: "string" } };
@@ -121,6 +142,7 @@ function parametersOf({ path, kind, access, query = {} }: Endpoint, row: Content
     ...(row.page ? ["prefix", "filter", "per_page", "next_token", "reverse"] : []),
     ...(readsState ? ["index", "wait", "stale", "consistent"] : []),
     "region",
+    ...(allRegionsEndpoints.has(endpoint) ? ["deadline", "indexes"] : []),
     "pretty",
   ];
   return [

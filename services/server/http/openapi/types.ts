@@ -40,6 +40,8 @@ export interface Operation {
   readonly requestBody?: { readonly description: string; readonly content: Content };
   readonly responses: Readonly<Record<string, Response | { readonly $ref: string }>>;
   readonly security?: readonly [];
+  /** The answer to `region=*`. It is not among the responses, so that generated clients keep one type for each. */
+  readonly "x-drover-all-regions"?: JsonSchema;
   /** The name of the endpoint. Operations that differ only in their method have the same one. */
   readonly "x-drover-endpoint": string;
   /** The capabilities that the description mentions. */

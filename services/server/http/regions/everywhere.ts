@@ -1,7 +1,7 @@
 /** Answers a request with `?region=*`. docs/all-regions.md describes the answer. */
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
-import { AllRegionsAnswer, type EndpointName, endpoints, RegionView } from "#core/api";
+import { AllRegionsAnswer, allRegionsEndpoints, endpoints, RegionView } from "#core/api";
 import { err, failure, ok, type Result } from "#core/base";
 import { encodeJson } from "#core/wire";
 import type { Credentials } from "../access/authenticator.ts";
@@ -13,24 +13,6 @@ import { failed, json, type Reply } from "../reply.ts";
 import { type ApiRequest, REQUEST_ID_HEADER } from "../request.ts";
 import { LastKnown } from "./last-known.ts";
 import { type Outcome, type Part, Survey, withoutData } from "./survey.ts";
-
-const supported: ReadonlySet<EndpointName> = new Set([
-  "jobs.list",
-  "jobs.statuses",
-  "job.read",
-  "job.summary",
-  "job.allocations",
-  "job.evaluations",
-  "job.deployments",
-  "job.deployment",
-  "job.scale.status",
-  "allocations.list",
-  "evaluations.list",
-  "deployments.list",
-  "nodes.list",
-  "services.list",
-  "service.read",
-] as const);
 
 /**
  * The maximum size of an answer that is joined into one string. A longer one is streamed in the chunks in which it has
@@ -55,7 +37,7 @@ export async function prepareEverywhere(
 }
 
 function refuse({ endpoint, method, options }: ApiRequest): Result<never> | undefined {
-  if (!supported.has(endpoint))
+  if (!allRegionsEndpoints.has(endpoint))
     return err("bad_request", `${method} ${endpoints[endpoint].path} cannot be sent to all regions`, {
       field: "region",
       hint: "name one region; * works for reading a job, and for the lists of jobs, allocations, evaluations, deployments, nodes and services",
