@@ -1,6 +1,6 @@
 import { ok, type Result, type TimerHandle } from "#core/base";
 import type { Command, RolloutName } from "#core/fsm";
-import type { RegionProgress, RolloutProgress } from "#core/model";
+import { isDeploymentActive, type RegionProgress, type RolloutProgress } from "#core/model";
 import {
   answerTo,
   commandToLearn,
@@ -90,7 +90,11 @@ export class Rollouts {
     const known = progressOf(store(), name, region);
     if (region === regions.own || !known) return known;
     const answer = await regions.send(region, rolloutMessages.progress, name, { timeoutMs: PROGRESS_MS });
-    return answer.ok ? (answer.value.progress ?? { ...known, isAnswering: true }) : known;
+    if (!answer.ok) return known;
+    // Regions do not talk about a finished rollout, so only this shows that one of them has restored a snapshot.
+    const isLost = !known.isLeaving && !isDeploymentActive(known);
+    const statusDescription = isLost ? "Region has another version of the job now" : known.statusDescription;
+    return answer.value.progress ?? { ...known, isAnswering: true, statusDescription };
   }
 
   async #sync(request: SyncRequest): Promise<Result<SyncAnswer>> {
