@@ -33,3 +33,21 @@ test.each(["before", "after"])(
     expect(statuses).toEqual(["successful", "successful", "successful"]);
   },
 );
+
+test.each(["changed", "purged"])("a removed region that never returns is given up once the job is %s", async (fate) => {
+  const known = [...regions];
+  const world = new RegionsWorld(known);
+  const open = (): number[] => ["eu", "us"].map((name) => world.region(name).store.rollouts.open.size);
+  world.run("eu", { regions, text: "one", update: {} });
+  await world.pass(40);
+  world.network.cut.add("ap");
+  world.run("eu", { regions: ["eu", "us"], text: "one", update: {} });
+  await world.pass(40);
+  expect(open()).toEqual([1, 1]);
+  // The federation forgets the region, as it does after `server force-leave`.
+  known.pop();
+  if (fate === "changed") world.run("eu", { regions: ["eu", "us"], text: "two", update: {} });
+  else world.stop("eu", "purge");
+  await world.pass(40);
+  expect(open()).toEqual([0, 0]);
+});
