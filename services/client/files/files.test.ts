@@ -2,6 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSy
 import { execFileSync } from "node:child_process";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { AllocFiles, type StreamFrame } from "#client/files";
 import { RotatingLog } from "#client/log";
@@ -200,5 +201,41 @@ describe("logs", () => {
       if (kinds.length === 3) break;
     }
     expect(kinds).toEqual([true, false, false]);
+  });
+});
+
+describe("folders that a task has filled", () => {
+  function fill(prefix: string, count: number): void {
+    for (let index = 0; index < count; index++) writeFileSync(join(root, `${prefix}${index}`), "x");
+  }
+
+  /** Returns the largest number of calls to the file system that were waiting at the same time. */
+  async function mostCallsDuring(work: Promise<unknown>): Promise<number> {
+    let [most, isDone] = [0, false];
+    void work.finally(() => (isDone = true));
+    while (!isDone) {
+      most = Math.max(most, process.getActiveResourcesInfo().filter((kind) => kind.startsWith("FSReq")).length);
+      await nextTurn();
+    }
+    return most;
+  }
+
+  test("the readers of a log with many files do not start a call for each of them at once", async () => {
+    fill("alloc/logs/main.stdout.", 1000);
+    const read = (): Promise<string> =>
+      take(files.logs("main", "stdout", { ...once, origin: "end", offset: 2 }, never), 2);
+    const all = Promise.all([read(), read(), read()]);
+    expect(await mostCallsDuring(all)).toBeLessThan(20);
+    expect(await all).toEqual(["xx", "xx", "xx"]);
+  });
+
+  test("the readers of logs search their folders in different turns of the event loop", async () => {
+    let ended = 0;
+    const all = Array.from({ length: 50 }, () =>
+      take(files.logs("main", "stdout", once, never), 1).then(() => ended++),
+    );
+    await nextTurn();
+    expect(ended).toBeLessThan(3);
+    await Promise.all(all);
   });
 });

@@ -1,9 +1,11 @@
-import { stat } from "node:fs/promises";
+import { statSync } from "node:fs";
 import { join } from "node:path";
+import { slicesOf } from "#core/base";
 import { logFileName, logIndexes } from "#client/log";
 import { openInside } from "./open.ts";
 import { FolderWatch } from "./folder-watch.ts";
 import { heartbeat, HEARTBEAT_MS, readFrames, type StreamFrame, type StreamRequest } from "./frames.ts";
+import { ownTurn } from "./own-turn.ts";
 
 /** The location of a log. Its files are `ROOT/alloc/logs/TASK.stdout.N`. */
 export interface LogPlace {
@@ -12,6 +14,8 @@ export interface LogPlace {
 }
 
 export const LOG_FOLDER = "alloc/logs";
+/** The number of files that are measured in one turn of the event loop. */
+const FILES_PER_TURN = 250;
 
 interface Position {
   readonly index: number;
@@ -29,11 +33,11 @@ export async function* streamLogs(
 ): AsyncGenerator<StreamFrame> {
   const folder = join(place.root, LOG_FOLDER);
   using watch = request.follow ? new FolderWatch(folder) : undefined;
-  let position = await firstPosition(folder, place.prefix, request);
+  let position = await firstPosition(folder, place.prefix, request, signal);
   while (!signal.aborted) {
     const next = position === undefined ? undefined : yield* readOne(place, position, watch, signal);
     if (next === undefined && watch === undefined) return;
-    position = next ?? { index: logIndexes(folder, place.prefix)[0] ?? 0, at: 0 };
+    position = next ?? { index: (await indexesOf(folder, place.prefix))[0] ?? 0, at: 0 };
     if (next === undefined) yield* pause(watch, signal);
   }
 }
@@ -55,7 +59,7 @@ async function* readOne(
   try {
     let position = at;
     for (;;) {
-      const next = nextAfter(place, index);
+      const next = await nextAfter(place, index);
       position = yield* readFrames(handle, name, position);
       // The next file already existed before this one was read to its end, so nothing more will be appended to this
       // one.
@@ -73,8 +77,13 @@ async function* pause(watch: FolderWatch | undefined, signal: AbortSignal): Asyn
   if (performance.now() - beganMs >= HEARTBEAT_MS / 2 && !signal.aborted) yield heartbeat();
 }
 
-function nextAfter(place: LogPlace, index: number): Position | undefined {
-  const next = logIndexes(join(place.root, LOG_FOLDER), place.prefix).find((candidate) => candidate > index);
+async function indexesOf(folder: string, prefix: string): Promise<number[]> {
+  await ownTurn();
+  return logIndexes(folder, prefix);
+}
+
+async function nextAfter(place: LogPlace, index: number): Promise<Position | undefined> {
+  const next = (await indexesOf(join(place.root, LOG_FOLDER), place.prefix)).find((candidate) => candidate > index);
   return next === undefined ? undefined : { index: next, at: 0 };
 }
 
@@ -83,13 +92,18 @@ function nextAfter(place: LogPlace, index: number): Position | undefined {
  * back from the last. An offset of 0 from the end means the beginning of the newest file, because Nomad's command line
  * expects that when it follows a log.
  */
-async function firstPosition(folder: string, prefix: string, request: StreamRequest): Promise<Position | undefined> {
-  const files = await Promise.all(
-    logIndexes(folder, prefix).map(async (index) => ({
-      index,
-      size: await sizeOf(join(folder, logFileName(prefix, index))),
-    })),
-  );
+async function firstPosition(
+  folder: string,
+  prefix: string,
+  request: StreamRequest,
+  signal: AbortSignal,
+): Promise<Position | undefined> {
+  const files: { readonly index: number; readonly size: number }[] = [];
+  for (const indexes of slicesOf(await indexesOf(folder, prefix), FILES_PER_TURN)) {
+    await ownTurn();
+    if (signal.aborted) return undefined;
+    files.push(...indexes.map((index) => ({ index, size: sizeOf(join(folder, logFileName(prefix, index))) })));
+  }
   const newest = files.at(-1);
   if (newest && request.origin === "end" && request.offset === 0) return { index: newest.index, at: 0 };
   const total = files.reduce((sum, file) => sum + file.size, 0);
@@ -101,7 +115,10 @@ async function firstPosition(folder: string, prefix: string, request: StreamRequ
   return newest && { index: newest.index, at: newest.size };
 }
 
-async function sizeOf(path: string): Promise<number> {
-  const stats = await stat(path).catch(() => undefined);
-  return stats?.size ?? 0;
+function sizeOf(path: string): number {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  } catch {
+    return 0;
+  }
 }

@@ -5,6 +5,7 @@ import { logFileName, logIndexes, marksFileName, readMarks, type TimeMark } from
 import { LOG_FOLDER, type LogPlace } from "./follow-logs.ts";
 import { FRAME_BYTES } from "./frames.ts";
 import { findInside, openInside } from "./open.ts";
+import { ownTurn } from "./own-turn.ts";
 
 const LINE_FEED = 0x0a;
 /** The last lines of a log are searched for in at most this many bytes. */
@@ -46,6 +47,7 @@ export async function readLogPage(
   { from, lastLines, waitsForLineEnd }: Pick<WantedLog, "from" | "lastLines" | "waitsForLineEnd">,
   pageBytes: number,
 ): Promise<LogPage> {
+  await ownTurn();
   const files = logFiles(place, from?.file);
   const [oldest] = files;
   if (!oldest) return { lines: [], next: from ?? { file: 0, offset: 0 }, hasMore: false, hasGap: false };

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Clock, err, type Logger, ok, ownMember, type Result } from "#core/base";
 import { type KeptAllocation, LogPage, type LogPages, type LogPagesRequest } from "#core/model";
 import type { KeptLogsRequest } from "#core/rpc";
@@ -66,8 +65,6 @@ export class NodeLogs {
       pages.push(
         found && isKnown ? await readLogPage({ root: found.root, prefix }, wanted, pageBytes) : empty(LogPage),
       );
-      // Reading an unchanged log is synchronous, so this loop could otherwise block the event loop.
-      await nextTurn();
     }
     return { pages, time: Math.ceil(this.#options.clock.nowMs()) };
   }
