@@ -1,4 +1,3 @@
-import { lstat, readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { ok, type Result } from "#core/base";
 import type { AllocFileInfo } from "#core/model";
@@ -7,10 +6,10 @@ import { streamFile } from "./follow-file.ts";
 import { streamLogs } from "./follow-logs.ts";
 import { FRAME_BYTES, type StreamFrame, type StreamRequest } from "./frames.ts";
 import { contentTypeOf, fileInfo } from "./info.ts";
+import { listFolder } from "./list-folder.ts";
 import { findInside, openInside } from "./open.ts";
 
 const SNIFF_BYTES = 512;
-const ENTRIES_MAX = 100_000;
 
 export type LogStream = "stdout" | "stderr";
 
@@ -22,14 +21,12 @@ export class AllocFiles {
     this.#root = root;
   }
 
-  async list(path: string): Promise<Result<AllocFileInfo[]>> {
+  async list(path: string, signal?: AbortSignal): Promise<Result<AllocFileInfo[]>> {
     const found = findInside(this.#root, path, "open");
     if (!found.ok) return found;
     using folder = found.value;
     try {
-      const names = (await readdir(folder.path)).slice(0, ENTRIES_MAX);
-      const infos = await Promise.all(names.map((name) => infoOf(join(folder.path, name))));
-      return ok(infos.filter((info) => info !== undefined));
+      return ok(await listFolder(folder.path, this.#root, signal));
     } catch (cause) {
       return systemFailure("open", join(this.#root, path), cause);
     }
@@ -91,9 +88,4 @@ export class AllocFiles {
       await opened.value.close();
     }
   }
-}
-
-async function infoOf(path: string): Promise<AllocFileInfo | undefined> {
-  const stats = await lstat(path).catch(() => undefined);
-  return stats === undefined ? undefined : fileInfo(basename(path), stats);
 }

@@ -238,4 +238,18 @@ describe("folders that a task has filled", () => {
     expect(ended).toBeLessThan(3);
     await Promise.all(all);
   });
+
+  test("a large folder is listed in order, without a call for each entry at once", async () => {
+    fill("main/local/sub/", 1000);
+    const all = Promise.all([files.list("main/local/sub"), files.list("main/local/sub")]);
+    expect(await mostCallsDuring(all)).toBeLessThan(20);
+    const names = Array.from({ length: 1000 }, (_, index) => String(index)).sort();
+    for (const listed of await all) expect(listed.ok && listed.value.map(({ name }) => name)).toEqual(names);
+  });
+
+  test("a large folder is not listed for a caller who has hung up", async () => {
+    fill("main/local/sub/", 300);
+    expect(await files.list("main/local/sub", AbortSignal.abort())).toMatchObject({ ok: false });
+    expect(await files.list("main/local/sub")).toMatchObject({ ok: true });
+  });
 });

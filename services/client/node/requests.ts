@@ -80,7 +80,7 @@ async function answerFile(
   signal: AbortSignal,
 ): Promise<Answer> {
   const { path, offset, limitBytes } = request;
-  if (open.listFolder) return asText(await files.list(path), listEncoder(AllocFileInfo));
+  if (open.listFolder) return asText(await files.list(path, signal), listEncoder(AllocFileInfo));
   if (open.statFile) return asText(await files.stat(path), (info) => encodeJson(AllocFileInfo, info));
   if (open.readFile) {
     const chunks = await files.read(path, offset, limitBytes || undefined);
