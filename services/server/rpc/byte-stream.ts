@@ -2,6 +2,7 @@ import { constants, type ServerHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
+import { beyond } from "./memory.ts";
 import { framed, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
 
 /** The gRPC status codes for success, and for a call that would fail again if it were repeated unchanged. */
@@ -10,6 +11,11 @@ const FAILED_PRECONDITION = 9;
 
 /** An estimate of the memory that an open stream takes, apart from its messages. */
 const STREAM_BYTES = 16 * 1024;
+/**
+ * The memory for messages that comes with a stream. It lets the heartbeats of connected nodes through while other callers
+ * have used up the shared quota.
+ */
+const INCLUDED_BYTES = 4 * 1024;
 /** A message must arrive completely within this time. */
 const MESSAGE_MS = 30_000;
 const STATUS_LENGTH_MAX = 1000;
@@ -36,6 +42,7 @@ export class ByteStream extends Duplex {
   readonly serverRegions: readonly string[];
   /** Identifies the connection that carries the call. */
   readonly connection: object;
+  readonly #shared: MemoryPort;
   readonly #call: ServerHttp2Stream;
   readonly #timers: Timers;
   readonly #reader: MessageReader;
@@ -58,10 +65,11 @@ export class ByteStream extends Duplex {
     this.remoteAddress = remoteAddress;
     this.serverRegions = serverRegions;
     this.connection = call.session ?? call;
-    this.memory = memory;
+    this.memory = beyond(INCLUDED_BYTES, memory);
+    this.#shared = memory;
     this.#call = call;
     this.#timers = timers;
-    this.#reader = new MessageReader(memory, REQUEST_BYTES_MAX);
+    this.#reader = new MessageReader(this.memory, REQUEST_BYTES_MAX);
     call.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     call
       .on("data", (piece: Buffer) => this.#received(piece))
@@ -157,7 +165,7 @@ export class ByteStream extends Duplex {
     this.#cancelDeadline();
     this.#reader.close();
     this.#releaseRead();
-    this.memory.release(STREAM_BYTES);
+    this.#shared.release(STREAM_BYTES);
     this.emit("cancelled");
     this.destroy();
   }

@@ -32,3 +32,21 @@ export class RpcMemory {
     };
   }
 }
+
+/** Returns a quota that charges `shared` only for the memory that exceeds `includedBytes`. */
+export function beyond(includedBytes: number, shared: MemoryPort): MemoryPort {
+  let heldBytes = 0;
+  const charged = (bytes: number): number => Math.max(0, bytes - includedBytes);
+  return {
+    take: (bytes) => {
+      const more = charged(heldBytes + bytes) - charged(heldBytes);
+      if (more > 0 && !shared.take(more)) return false;
+      heldBytes += bytes;
+      return true;
+    },
+    release: (bytes) => {
+      shared.release(charged(heldBytes) - charged(heldBytes - bytes));
+      heldBytes -= bytes;
+    },
+  };
+}

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
@@ -109,6 +110,27 @@ test("other servers can still call when the memory budget for nodes is used up",
     );
   await expect.poll(takeMemory, { interval: 1, timeout: 20_000 }).toBe(false);
   expect(await statusOf(call(session(port), methods.peer.path))).toBe("served");
+});
+
+test("an open stream still gets short messages through when others have used up the memory budget", async () => {
+  let honest: ByteStream | undefined;
+  const port = await serve((stream) => {
+    honest ??= stream.on("data", (bytes: Buffer) => stream.write(bytes));
+    if (stream === honest) return;
+    for (let bytes = 2 ** 30; bytes >= 1; bytes /= 2) while (stream.memory.take(bytes));
+    stream.write(Buffer.from("taken"));
+  });
+  const node = call(session(port));
+  await once(node, "response");
+  const takeMemory = (): Promise<boolean> => {
+    const hostile = call(session(port));
+    return Promise.race([once(hostile, "data").then(() => true), statusOf(hostile).then(() => false)]).catch(
+      () => false,
+    );
+  };
+  while (await takeMemory());
+  node.write(message(300));
+  expect(await Promise.race([once(node, "data"), statusOf(node)])).toEqual([message(300)]);
 });
 
 test("messages arrive whole, no matter how they are split", async () => {
