@@ -45,13 +45,13 @@ export async function startClientAgent(
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,
     setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
-    toServer: () => link.http(),
+    toServer: () => link.http("passed-on"),
     aclEnabled: options.settings.acl?.enabled ?? false,
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,
     responseHeaders: options.settings.http_api_response_headers ?? {},
   });
-  const readApi = apiReader(() => link.http());
+  const readApi = apiReader(() => link.http("own"));
   const services = new RemoteServices(loadFrom(readApi, random), clock);
   const dns = await openDns(options, machine, (namespace, service) => services.instances(namespace, service));
   if (!dns.ok) return dns;

@@ -40,6 +40,25 @@ export class Connections {
   }
 }
 
+const NODE_SUFFIX = " (node)";
+
+/**
+ * Returns the caller under which the requests are counted that a node makes for itself, as it does to render templates.
+ * The requests that it passes on come from the same address, but must not use up the node's own share.
+ */
+export function nodeCallerAt(address: string): string {
+  return address + NODE_SUFFIX;
+}
+
+export function isNodeCaller(caller: string): boolean {
+  return caller.endsWith(NODE_SUFFIX);
+}
+
+/** Returns the address of a caller without the claim that it is a node, which only matters for limits. */
+export function addressOfCaller(caller: string): string {
+  return caller.replace(NODE_SUFFIX, "");
+}
+
 /** Returns the address from which a connection comes. */
 export function callerOf(socket: CallerSocket): string {
   return socket.remoteAddress ?? "";

@@ -25,6 +25,9 @@ export const methods = {
   peer: { path: "/drover.v1.Server/Peer", purpose: "stream between servers" },
 } as const satisfies Readonly<Record<string, Method>>;
 
+/** The header of an `http` stream that a node opens for its own requests, and not to pass on those of others. */
+export const OWN_REQUESTS_HEADER = "x-drover-own-requests";
+
 /** The maximum size of a message from a server to a node. Data that may exceed it is sent in parts. */
 export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 /**

@@ -4,7 +4,14 @@
  */
 export { DISK_TRANSFER_MS, DiskRequest, type DiskQuery, HELD_DISKS_MAX, type SendDisk } from "./disk.ts";
 export { fromWireFailure, toWireFailure, WireFailure } from "./failure.ts";
-export { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type Method, methods, PART_BYTES } from "./methods.ts";
+export {
+  MESSAGE_BYTES_MAX,
+  REQUEST_BYTES_MAX,
+  type Method,
+  methods,
+  OWN_REQUESTS_HEADER,
+  PART_BYTES,
+} from "./methods.ts";
 export {
   type AnswerFrame,
   CallUp,

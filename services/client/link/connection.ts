@@ -17,6 +17,8 @@ export interface LinkTls {
   toServer(): Required<VerifyOptions> & { readonly secureContext: SecureContext; readonly servername: string };
 }
 
+type Headers = Readonly<Record<string, string>>;
+
 const asIs = (bytes: Buffer): Buffer => bytes;
 
 /**
@@ -39,9 +41,9 @@ export class Connections {
     return open(this.#control, method);
   }
 
-  data(method: Method): ByteStream {
+  data(method: Method, headers: Headers = {}): ByteStream {
     this.#data ??= connect(this.address, this.#tls);
-    return open(this.#data, method);
+    return open(this.#data, method, headers);
   }
 
   close(): void {
@@ -50,9 +52,17 @@ export class Connections {
   }
 }
 
+type Grpc = typeof import("@grpc/grpc-js");
+let loadedGrpc: Grpc | undefined;
+
+/** The package is loaded on demand, because the client inside a lone server never needs it. */
+function grpc(): Grpc {
+  loadedGrpc ??= createRequire(import.meta.url)("@grpc/grpc-js") as Grpc;
+  return loadedGrpc;
+}
+
 function connect(address: string, tls: LinkTls | undefined): Client {
-  // The package is loaded on demand, because a client that runs in the same process as its only server never needs it.
-  const { Client, credentials } = createRequire(import.meta.url)("@grpc/grpc-js") as typeof import("@grpc/grpc-js");
+  const { Client, credentials } = grpc();
   const secure = tls?.toServer();
   const channel = secure
     ? credentials.createFromSecureContext(secure.secureContext, secure)
@@ -70,8 +80,8 @@ function connect(address: string, tls: LinkTls | undefined): Client {
   });
 }
 
-function open(client: Client, { path }: Method): ByteStream {
-  return client.makeBidiStreamRequest(path, asIs, asIs);
+function open(client: Client, { path }: Method, headers: Headers = {}): ByteStream {
+  return client.makeBidiStreamRequest(path, asIs, asIs, grpc().Metadata.fromHttp2Headers(headers));
 }
 
 /** Returns the reason of an error without the text that gRPC adds to it. */

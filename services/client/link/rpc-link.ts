@@ -20,6 +20,7 @@ import {
   type NodeDown,
   type NodeUp,
   type OpenRequest,
+  OWN_REQUESTS_HEADER,
   PushReader,
 } from "#core/rpc";
 import { answerCall, type NodeRequests } from "./calls.ts";
@@ -140,10 +141,14 @@ export class RpcLink implements ServerLink {
     return { [Symbol.dispose]: () => (this.#watch = undefined) };
   }
 
-  /** Opens a byte stream to the HTTP API of the current server. Returns undefined if there is none. */
-  http(): Duplex | undefined {
+  /**
+   * Opens a byte stream to the HTTP API of the current server. Returns undefined if there is none. The server limits the
+   * node's own requests apart from those that it passes on.
+   */
+  http(requests: "own" | "passed-on"): Duplex | undefined {
     if (!this.#current()) return undefined;
-    return this.#connections && new TunnelSocket(this.#connections.data(methods.http), this.#options.timers);
+    const headers = requests === "own" ? { [OWN_REQUESTS_HEADER]: "true" } : {};
+    return this.#connections && new TunnelSocket(this.#connections.data(methods.http, headers), this.#options.timers);
   }
 
   async *askForDisk(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {

@@ -1,9 +1,10 @@
 import { Duplex, PassThrough } from "node:stream";
+import { isNodeCaller } from "#core/api";
 import type { ByteStream } from "./byte-stream.ts";
 
 /**
  * The maximum number of tunnelled connections from agents that do not run a server. It is high because templates keep
- * connections open for their blocking queries.
+ * connections open for their blocking queries. The nodes' own tunnels and those of other callers are counted apart.
  */
 const TUNNELS_MAX = 8_192;
 /**
@@ -16,15 +17,16 @@ const WAITS_FOR_SERVICES = /^GET \/v1\/service\S*[?&]index=[1-9]/;
 /** Passes HTTP connections that arrive inside RPC streams to an HTTP server, which treats them like sockets. */
 export class HttpTunnel {
   readonly #connected: (socket: Duplex) => void;
-  #open = 0;
+  readonly #open = { nodes: 0, others: 0 };
 
   constructor(connected: (socket: Duplex) => void) {
     this.#connected = connected;
   }
 
   accept(stream: ByteStream): void {
-    if (this.#open >= TUNNELS_MAX) return void stream.end();
-    this.#open++;
+    const kind = isNodeCaller(stream.remoteAddress) ? "nodes" : "others";
+    if (this.#open[kind] >= TUNNELS_MAX) return void stream.end();
+    this.#open[kind]++;
     // The HTTP server writes both strings and bytes. The pass-through stream turns all of them into bytes.
     const outgoing = new PassThrough();
     outgoing.pipe(stream);
@@ -34,11 +36,11 @@ export class HttpTunnel {
     stream.on("cancelled", () => socket.destroy());
     socket.on("error", () => undefined);
     socket.once("close", () => {
-      this.#open--;
+      this.#open[kind]--;
       stream.end();
     });
     this.#connected(socket);
-    if (this.#open <= WAITING_TUNNELS_MAX) return;
+    if (this.#open[kind] <= WAITING_TUNNELS_MAX) return;
     socket.once("data", (start: Buffer) => {
       if (WAITS_FOR_SERVICES.test(start.toString("latin1"))) socket.destroy();
     });

@@ -1,5 +1,5 @@
 /** Chooses what the audit log says about a request. Only fields that are named here can get into it. */
-import { endpoints } from "#core/api";
+import { addressOfCaller, endpoints } from "#core/api";
 import type { AuditEvent } from "#core/audit";
 import type { Store } from "#core/store";
 import { parseJson } from "#core/wire";
@@ -51,7 +51,7 @@ export function auditEvent(request: AuditedRequest, { details, ...outcome }: Aud
       roles: roleNames.slice(0, ROLES_MAX),
       management: permissions.isManagement,
     },
-    address,
+    address: addressOfCaller(address),
     ...(requestId !== undefined && { requestId: clean(requestId) }),
     details: Object.fromEntries(Object.entries(details).map(([key, text]) => [key, clean(text)])),
   };
