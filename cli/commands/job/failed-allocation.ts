@@ -1,4 +1,7 @@
-import { type AllocListStub, failureText, lastTrouble } from "#core/model";
+import { type AllocListStub, failureText, lastTrouble, type TaskFailure } from "#core/model";
+
+type Tasks = Pick<AllocListStub, "id" | "taskStates">;
+type ShowId = (id: string) => string;
 
 export interface Explanation {
   readonly reason: string;
@@ -7,13 +10,26 @@ export interface Explanation {
 }
 
 /** Says why this allocation does not work. Returns undefined if nothing is known to be wrong with it. */
-export function explainFailure(
-  { id, taskStates }: AllocListStub,
-  program: string,
-  show: (id: string) => string,
-): Explanation | undefined {
-  const failure = lastTrouble(taskStates);
-  if (failure === undefined) return undefined;
+export function explainFailure(alloc: Tasks, program: string, show: ShowId): Explanation | undefined {
+  const failure = lastTrouble(alloc.taskStates);
+  return failure && explain(alloc, failure, program, show);
+}
+
+/**
+ * Says why a task of this allocation waits for its next attempt, if one does. The status of the allocation does not
+ * show this. A restart that somebody has asked for has no delay, so it does not count.
+ */
+export function explainRetry(alloc: Tasks, program: string, show: ShowId): Explanation | undefined {
+  for (const [task, { state, events }] of Object.entries(alloc.taskStates ?? {})) {
+    const [event, restart] = events?.slice(-2) ?? [];
+    if (state !== "pending" || !event || restart?.type !== "Restarting" || restart.startDelay === 0) continue;
+    const { reason, hint } = explain(alloc, { task, event }, program, show);
+    return { reason: `${reason}; the task waits for its next attempt`, hint };
+  }
+  return undefined;
+}
+
+function explain({ id, taskStates }: Tasks, failure: TaskFailure, program: string, show: ShowId): Explanation {
   const hasRun = (taskStates?.[failure.task]?.startedAtMs ?? null) !== null;
   const command = `${program} alloc logs -stderr ${show(id)} ${failure.task}`;
   return {

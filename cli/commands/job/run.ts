@@ -12,6 +12,7 @@ import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
 import { type CheckIndex, parseCheckToken } from "./check-index.ts";
+import { explainRetry } from "./failed-allocation.ts";
 import { followChange } from "./follow-change.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
 import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
@@ -119,11 +120,21 @@ async function confirmRunning(context: Context, job: JobDraft): Promise<number> 
     return explainNowhere(context, id, namespace);
   // Registering a job again without a change leaves its failed allocations as they are.
   const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
-  if (failed.length === 0) return explainFailedDeployment(context, id, namespace);
+  if (failed.length === 0)
+    return (await explainFailedDeployment(context, id, namespace)) || reportRetry(context, wanted);
   const ids = failed.map((alloc) => shortId(alloc.id)).join(", ");
   const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Reports an error if a task is between two attempts. Older versions do not count, since they are being replaced. */
+function reportRetry(context: Context, allocs: readonly AllocListStub[]): number {
+  const newest = allocs.reduce((version, { jobVersion }) => Math.max(version, jobVersion), 0);
+  const [retry] = allocs
+    .filter(({ jobVersion, clientStatus }) => jobVersion === newest && ["pending", "running"].includes(clientStatus))
+    .flatMap((alloc) => explainRetry(alloc, context.program, shortId) ?? []);
+  return retry ? fail(context, "", err("invalid", retry.reason, { hint: retry.hint }).failure) : 0;
 }
 
 function explainNowhere(context: Context, id: string, namespace: string): number {

@@ -1,0 +1,46 @@
+/** These tests check that the commands for jobs tell the truth while tasks are not in the state that was asked for. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { AgentProcess, type AllocRow, drover, scriptJob, until } from "#test/support";
+
+const folder = mkdtempSync(join(tmpdir(), "drover-crashes-"));
+const RETRY = 'Task "main": Terminated: Exit Code: 3; the task waits for its next attempt';
+const HOUR_NS = 3600e9;
+let agent: AgentProcess;
+
+beforeAll(async () => {
+  agent = await AgentProcess.start(["-dev"], folder);
+});
+
+afterAll(async () => {
+  await agent.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const cli = (...args: string[]) => drover(args, folder, agent.address);
+
+/** Writes a job without rollouts whose task gets one more attempt after a delay, and returns the name of the file. */
+function writeJob(id: string, script: string, delayNs = HOUR_NS / 2, more: object = {}): string {
+  const RestartPolicy = { Attempts: 1, Interval: HOUR_NS, Delay: delayNs, Mode: "fail" };
+  const group = { RestartPolicy, Update: { MaxParallel: 0 }, ...more };
+  writeFileSync(join(folder, `${id}.json`), JSON.stringify(scriptJob(id, script, { group })));
+  return `${id}.json`;
+}
+
+/** Registers a job, and waits until this event is the newest one of its task. */
+async function runUntil(type: string, id: string, file: string): Promise<void> {
+  expect(await cli("job", "run", "-detach", "-json", file)).toMatchObject({ code: 0 });
+  await until(`the event ${type}`, async () => {
+    const [alloc] = await agent.call<AllocRow[]>(`/v1/job/${id}/allocations`);
+    return alloc?.TaskStates?.["main"]?.Events.at(-1)?.Type === type ? alloc : undefined;
+  });
+}
+
+test("running an unchanged job fails while its task waits for another attempt", async () => {
+  const file = writeJob("unchanged", "exit 3");
+  await runUntil("Restarting", "unchanged", file);
+  const { code, out } = await cli("job", "run", "-json", file);
+  expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
+});
