@@ -3,6 +3,7 @@ import { Allocation, AllocListStub } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, confirm, type Context, fail, failUsage, untilAnswered } from "#cli/shell";
+import { explainRetry } from "./failed-allocation.ts";
 import { findJob } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
 
@@ -133,6 +134,13 @@ class Restart {
     const names = Object.entries(taskStates ?? {})
       .filter(([name, { state }]) => state === "running" && (tasks.length === 0 || tasks.includes(name)))
       .map(([name]) => name);
+    const rerunsTasks =
+      flags.bool("all-tasks") && Object.values(taskStates ?? {}).some(({ state }) => state === "dead");
+    if (names.length === 0 && !rerunsTasks) {
+      const retry = explainRetry({ id, taskStates }, this.#context.program, (each) => this.#show(each));
+      const reason = "no task to restart was running; -reschedule replaces the allocation";
+      return this.#failed(id, retry ? `${reason}\n${retry.reason}` : reason);
+    }
     this.#say(`Restarting allocation ${JSON.stringify(this.#show(id))}`);
     const requests = flags.bool("all-tasks") ? [{ AllTasks: true }] : names.map((name) => ({ TaskName: name }));
     for (const request of requests) {

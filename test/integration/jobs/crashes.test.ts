@@ -44,3 +44,12 @@ test("running an unchanged job fails while its task waits for another attempt", 
   const { code, out } = await cli("job", "run", "-json", file);
   expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
 });
+
+test("a restart fails if no task runs that it could restart", async () => {
+  await runUntil("Restarting", "down", writeJob("down", "exit 3"));
+  for (const flags of [["-yes"], ["-yes", "-all-tasks"]]) {
+    const { code, out } = await cli("job", "restart", ...flags, "down");
+    expect([code, out]).toEqual([1, expect.stringContaining("no task to restart was running")]);
+    expect(out).toContain(RETRY);
+  }
+});
