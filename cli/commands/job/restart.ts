@@ -1,8 +1,8 @@
-import { err, ok, type Result, shortId } from "#core/base";
+import { err, ok, product, type Result, shortId } from "#core/base";
 import { Allocation, AllocListStub } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
-import { type Command, confirm, type Context, fail, failUsage, untilAnswered } from "#cli/shell";
+import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswered } from "#cli/shell";
 import { explainRetry } from "./failed-allocation.ts";
 import { findJob } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
@@ -163,6 +163,7 @@ class Restart {
   }
 
   async #await(id: string, isDone: (alloc: Allocation) => boolean): Promise<Result<Allocation>> {
+    let isExplained = this.#context.program === product.compatibleName;
     for (let waitedMs = 0; waitedMs < BATCH_MS_MAX; waitedMs += POLL_MS) {
       await this.#context.sleep(POLL_MS);
       if (this.#context.signal.aborted) return this.#failed(id, "interrupted");
@@ -173,8 +174,17 @@ class Restart {
       const { clientStatus, clientDescription } = read.value;
       if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, clientDescription);
       if (isDone(read.value)) return read;
+      isExplained ||= this.#explainRetry(read.value);
     }
     return this.#failed(id, `its tasks do not run again after ${BATCH_MS_MAX / 60_000} minutes`);
+  }
+
+  /** Says so if a task has failed and waits for its next attempt, which can take minutes. Returns whether one has. */
+  #explainRetry(alloc: Allocation): boolean {
+    const retry = explainRetry(alloc, this.#context.program, (id) => this.#show(id));
+    if (retry) this.#say(retry.reason);
+    if (retry?.hint !== undefined) hint(this.#context, retry.hint);
+    return retry !== undefined;
   }
 
   #failed(id: string, reason: string): Result<never> {

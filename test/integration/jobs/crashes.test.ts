@@ -53,3 +53,10 @@ test("a restart fails if no task runs that it could restart", async () => {
     expect(out).toContain(RETRY);
   }
 });
+
+test("a restart says that the task crashes while it waits for it", async () => {
+  const broken = join(folder, "broken");
+  const file = writeJob("breaks", `test -e ${broken} && exit 3; echo > ${broken}; exec sleep 600`, 4e9);
+  await runUntil("Started", "breaks", file);
+  expect((await cli("job", "restart", "-yes", "breaks")).out).toContain(RETRY);
+});
