@@ -1,13 +1,13 @@
 import { product } from "#core/base";
 import { AllocListStub, awaitsPromotion, Deployment, hasReverted, isDeploymentActive } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
-import { type Context, fail, untilAnswered } from "#cli/shell";
-import { explainFailure } from "./failed-allocation.ts";
+import { type Context, fail, hint, untilAnswered } from "#cli/shell";
+import { explainFailure, explainRetry } from "./failed-allocation.ts";
 import { followRollout, isInNewestRollout } from "./follow-rollout.ts";
 import { explainWaiting } from "./placement-failure.ts";
 
 const POLL_MS = 1000;
-/** If a rollout shows no change for this long, the command checks whether it is waiting for room. */
+/** If a rollout shows no change for this long, the command checks whether it is waiting for room or for a task. */
 const QUIET_MS = 5000;
 /** The longest wait for the deployment of a revert. A version with `max_parallel = 0` never gets one. */
 const REVERT_MS = 15_000;
@@ -48,6 +48,7 @@ export async function followDeployment(
     if (context.nowMs() - changedAtMs >= QUIET_MS) {
       changedAtMs = Infinity;
       await explainWaiting(context, read.value);
+      await explainRetries(context, id, verbose);
     }
     if (context.program !== product.compatibleName && awaitsPromotion(read.value)) {
       io.out(
@@ -117,4 +118,17 @@ async function explain({ api, io, program }: Context, id: string, verbose: boole
   );
   const last = explained.at(-1);
   if (last !== undefined) io.err(`${last.reason}\n${last.hint === undefined ? "" : `hint: ${last.hint}\n`}`);
+}
+
+/** Prints why a task waits for its next attempt. Its allocation only becomes unhealthy after the last one. */
+async function explainRetries(context: Context, id: string, verbose: boolean): Promise<void> {
+  const { api, io, program } = context;
+  if (program === product.compatibleName) return;
+  const allocs = await api.list("deployment.allocations", AllocListStub, { params: { id } });
+  if (!allocs.ok) return;
+  const [retry] = allocs.value
+    .filter(({ desiredStatus }) => desiredStatus === "run")
+    .flatMap((alloc) => explainRetry(alloc, program, idShower(verbose)) ?? []);
+  if (retry) io.err(`${retry.reason}\n`);
+  if (retry?.hint !== undefined) hint(context, retry.hint);
 }

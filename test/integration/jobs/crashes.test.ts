@@ -60,3 +60,9 @@ test("a restart says that the task crashes while it waits for it", async () => {
   await runUntil("Started", "breaks", file);
   expect((await cli("job", "restart", "-yes", "breaks")).out).toContain(RETRY);
 });
+
+test("a rollout says that a task crashes before its attempts are used up", async () => {
+  const Update = { MaxParallel: 1, ProgressDeadline: 0 };
+  const { code, out } = await cli("job", "run", "-json", writeJob("rolled", "exit 3", 9e9, { Update }));
+  expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
+});
