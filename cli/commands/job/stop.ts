@@ -1,5 +1,5 @@
-import { product } from "#core/base";
-import { JobDeregisterResponse } from "#core/model";
+import { product, shortId } from "#core/base";
+import { AllocListStub, JobDeregisterResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
@@ -62,5 +62,19 @@ async function stop(context: Context, wanted: string): Promise<number> {
     io.out(`${evalId}\n`);
     return 0;
   }
-  return followChange(context, found.value, answer.value);
+  const code = await followChange(context, found.value, answer.value);
+  if (code === 0) await hintAtRemaining(context, id, namespace);
+  return code;
+}
+
+/** A complete evaluation does not mean that the tasks have ended. They may be slow, or their node may be away. */
+async function hintAtRemaining(context: Context, id: string, namespace: string): Promise<void> {
+  if (context.program === product.compatibleName) return;
+  const allocs = await context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });
+  const running = allocs.ok ? allocs.value.filter(({ clientStatus }) => clientStatus === "running") : [];
+  const [first] = running;
+  if (first === undefined) return;
+  const subject = running.length === 1 ? "1 allocation has" : `${running.length} allocations have`;
+  const scope = namespace === "default" ? "" : ` -namespace ${namespace}`;
+  hint(context, `${subject} not ended yet; see \`drover alloc status${scope} ${shortId(first.id)}\``);
 }

@@ -66,3 +66,9 @@ test("a rollout says that a task crashes before its attempts are used up", async
   const { code, out } = await cli("job", "run", "-json", writeJob("rolled", "exit 3", 9e9, { Update }));
   expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
 });
+
+test("a stop says that allocations have not ended yet", async () => {
+  await runUntil("Started", "slow", writeJob("slow", "exec sleep 600", 1e9, { ShutdownDelay: 5e9 }));
+  const { code, out } = await cli("job", "stop", "slow");
+  expect([code, out]).toEqual([0, expect.stringContaining("hint: 1 allocation has not ended yet")]);
+});
