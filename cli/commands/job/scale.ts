@@ -1,7 +1,7 @@
 import { err, type Failure, ok, product, type Result } from "#core/base";
 import { Job, JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
-import { type Command, type Context, fail } from "#cli/shell";
+import { type Command, type Context, fail, hint } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
@@ -58,6 +58,7 @@ async function run(context: Context): Promise<number> {
   if (!answer.ok) return fail(context, "Error submitting scaling request: ", answer.failure);
   const { evalId, warnings } = answer.value;
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
+  if (job.value.stop) hint(context, "the job is stopped, so nothing runs until `drover job start` starts it");
   if (!flags.bool("detach") && evalId !== "") return monitorEvaluation(context, evalId, flags.bool("verbose"));
   io.out(`Job scale successful\n${evalId === "" ? "" : `Evaluation ID: ${evalId}\n`}`);
   return 0;
@@ -73,8 +74,8 @@ function parseCount(text: string): Result<number> {
 /** Finds the named group, or the only one. */
 function groupOf({ taskGroups }: Job, wanted: string | undefined): Result<string> {
   const names = (taskGroups ?? []).map(({ name }) => name);
-  const hint = `its groups are ${names.join(", ")}`;
-  const refuse = (message: string): { ok: false; failure: Failure } => err("invalid", message, { hint });
+  const groups = `its groups are ${names.join(", ")}`;
+  const refuse = (message: string): { ok: false; failure: Failure } => err("invalid", message, { hint: groups });
   if (wanted !== undefined) return names.includes(wanted) ? ok(wanted) : refuse(`Group ${wanted} not found within job`);
   return names.length === 1 ? ok(names[0] as string) : refuse("Group name required");
 }

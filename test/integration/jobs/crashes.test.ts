@@ -72,3 +72,9 @@ test("a stop says that allocations have not ended yet", async () => {
   const { code, out } = await cli("job", "stop", "slow");
   expect([code, out]).toEqual([0, expect.stringContaining("hint: 1 allocation has not ended yet")]);
 });
+
+test("scaling a stopped job says that nothing will run", async () => {
+  await cli("job", "run", "-detach", "-json", writeJob("stopped", "exec sleep 600"));
+  await cli("job", "stop", "-detach", "stopped");
+  expect((await cli("job", "scale", "-detach", "stopped", "2")).out).toContain("hint: the job is stopped");
+});
