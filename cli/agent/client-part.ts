@@ -10,6 +10,7 @@ import { NodeMeter } from "#client/telemetry";
 import type { ReadApi } from "#client/template";
 import type { ServerAccess } from "#mesh/native";
 import type { DataDirectory } from "./data-directory.ts";
+import { dynamicPortsOf } from "./dynamic-ports.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { leftoversIn } from "./leftovers.ts";
 import { hostNetworksOf, networkConfig } from "./network-settings.ts";
@@ -135,8 +136,8 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       memoryTotalMib: client.memory_total_mb ?? 0,
       diskTotalMib: client.disk_total_mb ?? 0,
       diskFreeMib: client.disk_free_mb ?? 0,
-      minDynamicPort: client.min_dynamic_port ?? 20_000,
-      maxDynamicPort: client.max_dynamic_port ?? 32_000,
+      minDynamicPort: dynamicPortsOf(client).min,
+      maxDynamicPort: dynamicPortsOf(client).max,
       reservableCores: client.reservable_cores,
       reserved: reservedOf(client.reserved),
       advertiseAddress: advertisedHttp(options),

@@ -12,6 +12,8 @@ it.each<[string, AgentSettings]>([
   ["server.job_max_count", { server: { job_max_count: -1 } }],
   ["server.job_max_priority", { server: { job_max_priority: 0 } }],
   ["server.job_default_priority", { server: { job_default_priority: 101 } }],
+  ["client.min_dynamic_port", { client: { min_dynamic_port: 40_000 } }],
+  ["client.min_dynamic_port", { client: { max_dynamic_port: 19_999 } }],
   ["tls.ca_file", { tls: { http: true } }],
   ["tls.cert_file", { tls: { rpc: true, ca_file: "ca.pem" } }],
   ["tls.rpc_upgrade_mode", { tls: { ...tls, rpc_upgrade_mode: true } }],

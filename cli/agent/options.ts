@@ -8,6 +8,7 @@ import { err, type LogLevel, ok, type Result } from "#core/base";
 import { parseLevel } from "#cli/platform";
 import { advertised, refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
+import { refuseDynamicPorts } from "./dynamic-ports.ts";
 import { refuseJobLimits } from "./job-limits.ts";
 import { refuseMeshSettings } from "./mesh-settings.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
@@ -243,6 +244,7 @@ function check(options: AgentOptions): Result<AgentOptions> {
       hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, add a consul block, or enable the server in the same agent',
     });
   return (
+    (clientEnabled ? refuseDynamicPorts(settings) : undefined) ??
     refuseAutoJoin(settings) ??
     refuseTlsSettings(settings, serverEnabled) ??
     refuseConsulSettings(settings) ??
