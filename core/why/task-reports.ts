@@ -11,7 +11,13 @@ import { clipped, type Situation, taskArguments } from "./situation.ts";
 const CHECKED_ALLOCATIONS_MAX = 100;
 const PARTS = { resources: false, taskStates: true };
 /** The types of the events that say why a task cannot start. Problems with Vault and Consul appear as hook messages. */
-const OBSTACLE_TYPES = new Set(["Template", "Setup Failure", "Task hook message", "Task hook failed"]);
+const OBSTACLE_TYPES = new Set([
+  "Template",
+  "Setup Failure",
+  "Driver Failure",
+  "Task hook message",
+  "Task hook failed",
+]);
 
 /** Quotes the newest reason why a pending task of an allocation cannot start, or returns an empty string. */
 export function startObstacleAt(store: Store, slot: number): string {

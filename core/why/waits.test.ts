@@ -286,3 +286,11 @@ test("a task that cannot start is explained with the newest reason that it gave"
   ]);
   expect(lines[1]).toContain('does not run yet. Task "main" reported: Vault has no such role');
 });
+
+test("a task that its driver cannot start is explained with the error of the driver", () => {
+  const lines = askAfter("pending", [
+    { type: "Driver Failure", displayMessage: "the folder /nope does not exist" },
+    { type: "Restarting", displayMessage: "Task restarting in 15s" },
+  ]);
+  expect(lines[1]).toContain('Task "main" reported: the folder /nope does not exist');
+});
