@@ -30,6 +30,7 @@ import { file_envoy_extensions_transport_sockets_tls_v3_tls } from "#envoy/envoy
 import { file_envoy_extensions_upstreams_http_v3_http_protocol_options } from "#envoy/envoy/extensions/upstreams/http/v3/http_protocol_options";
 import type { Resource } from "./resources/build.ts";
 import type { ResourceKind } from "./resources/common.ts";
+import { RAW_BUFFER } from "./resources/failover.ts";
 import { ORIGINAL_DESTINATION } from "./resources/transparent.ts";
 
 /** An encoded resource, shared by all streams that send it. */
@@ -100,6 +101,7 @@ export class Encoder {
 export function typedConfigRegistry(): Registry {
   return createRegistry(
     emptyMessage(ORIGINAL_DESTINATION),
+    emptyMessage(RAW_BUFFER),
     file_envoy_extensions_clusters_aggregate_v3_cluster,
     file_envoy_extensions_filters_http_grpc_http1_bridge_v3_config,
     file_envoy_extensions_filters_http_grpc_stats_v3_config,

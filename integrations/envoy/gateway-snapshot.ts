@@ -69,7 +69,13 @@ export interface OutsideTls {
  */
 export interface MeshGatewaySnapshot extends GatewayCommon {
   /** The services of this datacenter, with their instances for each subset. */
-  readonly services: readonly { readonly name: string; readonly subset: string; readonly rows: readonly HealthRow[] }[];
+  readonly services: readonly {
+    /** It is `default` if it is missing. */
+    readonly namespace?: string;
+    readonly name: string;
+    readonly subset: string;
+    readonly rows: readonly HealthRow[];
+  }[];
   /** The mesh gateways of the other datacenters. */
   readonly remotes: ReadonlyMap<string, readonly HealthRow[]>;
 }

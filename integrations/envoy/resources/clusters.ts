@@ -13,6 +13,8 @@ import type { ClusterJson } from "#envoy/envoy/config/cluster/v3/cluster";
 import type { OutlierDetectionJson } from "#envoy/envoy/config/cluster/v3/outlier_detection";
 import type { ProxySnapshot, Upstream } from "../snapshot.ts";
 import { LOCAL_APP, overAds, seconds, socketAddress, typed } from "./common.ts";
+import { throughGateways } from "./endpoints.ts";
+import { FAILOVER_PREFIX, probingInstances, probingThroughGateways } from "./failover.ts";
 import { upstreamTls } from "./tls.ts";
 
 const DEFAULT_CONNECT_MS = 5_000;
@@ -84,7 +86,8 @@ export function chainClusters(
     const choices = choicesOf(upstream.chain, node);
     for (const each of choices) {
       targets.push(each);
-      clusters.push(targetCluster(snapshot, upstream, node, each));
+      const probes = each === choices.at(-1) ? {} : probesOf(each.target, upstream, snapshot.datacenter);
+      clusters.push({ ...targetCluster(snapshot, upstream, node, each), ...probes });
     }
     if (choices.length > 1) clusters.push(aggregate(clusterNameOf(upstream.chain, node), choices, node));
   }
@@ -94,6 +97,11 @@ export function chainClusters(
     clusters.push(targetCluster(snapshot, upstream, mirror.node, mirror));
   }
   return { clusters, targets };
+}
+
+function probesOf(target: ChainTarget, { instances }: Upstream, datacenter: string): ClusterJson {
+  if (throughGateways(target, datacenter)) return probingThroughGateways();
+  return probingInstances(instances.get(target.ID)?.length ?? 0);
 }
 
 /** The cluster that receives copies of requests. */
@@ -130,7 +138,7 @@ function choicesOf(chain: DiscoveryChain, node: ChainNode): TargetCluster[] {
   const { Target: first, Failover: failover } = node.Resolver ?? { Target: "" };
   const known = [first, ...(failover?.Targets ?? [])].flatMap((id) => chain.Targets[id] ?? []);
   if (known.length < 2) return known.map((target) => ({ name: target.Name, target }));
-  return known.map((target, at) => ({ name: `failover-target~${at}~${target.Name}`, target }));
+  return known.map((target, at) => ({ name: `${FAILOVER_PREFIX}${at}~${target.Name}`, target }));
 }
 
 /**

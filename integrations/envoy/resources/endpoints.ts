@@ -1,8 +1,10 @@
+import { isIP } from "node:net";
 import { type ChainTarget, healthOf, type HealthRow } from "#core/mesh";
 import type { ClusterLoadAssignmentJson } from "#envoy/envoy/config/endpoint/v3/endpoint";
 import type { LbEndpointJson } from "#envoy/envoy/config/endpoint/v3/endpoint_components";
 import type { Upstream } from "../snapshot.ts";
 import { socketAddress } from "./common.ts";
+import { FAILOVER_PREFIX, keepsAllRequests } from "./failover.ts";
 
 const WEIGHT_MAX = 128;
 
@@ -18,14 +20,15 @@ export function assignmentOf(
 ): ClusterLoadAssignmentJson {
   const rows = upstream.instances.get(target.ID) ?? [];
   const endpoints = throughGateways(target, ownDatacenter)
-    ? gatewayEndpoints(rows, target, upstream)
+    ? gatewayEndpoints(rows, target, upstream, ownDatacenter)
     : rows.map((row) =>
         endpointOf(row, {
           onlyPassing: target.Subset?.OnlyPassing === true,
           isRemote: target.Datacenter !== ownDatacenter,
         }),
       );
-  return { clusterName: name, endpoints: [{ lbEndpoints: endpoints }] };
+  const policy = name.startsWith(FAILOVER_PREFIX) && { policy: keepsAllRequests };
+  return { clusterName: name, endpoints: [{ lbEndpoints: endpoints }], ...policy };
 }
 
 /** Whether the target is in another datacenter and is reached through mesh gateways. */
@@ -45,16 +48,24 @@ export function gatewayDatacenter({ Datacenter: datacenter, MeshGateway: gateway
  * Returns the gateways as endpoints of a target. If no instance behind them is healthy, the gateways are marked as
  * unhealthy too.
  */
-function gatewayEndpoints(rows: readonly HealthRow[], target: ChainTarget, { gateways }: Upstream): LbEndpointJson[] {
-  const isLocal = target.MeshGateway?.Mode === "local";
+function gatewayEndpoints(
+  rows: readonly HealthRow[],
+  target: ChainTarget,
+  { gateways }: Upstream,
+  ownDatacenter: string,
+): LbEndpointJson[] {
+  const datacenter = gatewayDatacenter(target, ownDatacenter);
+  const isRemote = datacenter !== ownDatacenter;
   const isAlive = rows.some((row) => healthOf(row) !== "critical");
-  const found = [...gateways].filter(([datacenter]) => isLocal === (datacenter !== target.Datacenter));
-  return found
-    .flatMap(([, gatewayRows]) => gatewayRows)
-    .map((row) => {
-      const endpoint = endpointOf(row, { onlyPassing: false, isRemote: !isLocal });
-      return isAlive ? endpoint : { ...endpoint, healthStatus: "UNHEALTHY" };
-    });
+  return withIpAddress(gateways.get(datacenter) ?? [], isRemote).map((row) => {
+    const endpoint = endpointOf(row, { onlyPassing: false, isRemote });
+    return isAlive ? endpoint : { ...endpoint, healthStatus: "UNHEALTHY" };
+  });
+}
+
+/** Leaves out the gateways that have a host name as their address, because Envoy would refuse the whole list. */
+export function withIpAddress(gateways: readonly HealthRow[], isRemote: boolean): HealthRow[] {
+  return gateways.filter((row) => isIP(placeOf(row, isRemote).address) !== 0);
 }
 
 function endpointOf(row: HealthRow, { onlyPassing, isRemote }: EndpointOptions): LbEndpointJson {

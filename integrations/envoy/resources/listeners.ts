@@ -7,7 +7,7 @@ import type { FilterJson as NetworkFilterJson } from "#envoy/envoy/config/listen
 import type { Protocol, ProxySnapshot, Upstream } from "../snapshot.ts";
 import { alpnOf, clusterNameOf, exposedClusterName } from "./clusters.ts";
 import { LOCAL_APP, overAds, seconds, socketAddress, typed } from "./common.ts";
-import { connectionManager, exclusive, grpcFilters, networkRbac, router, tcpProxy } from "./filters.ts";
+import { connectionManager, exclusive, grpcFilters, networkRbac, router, tcpProxy, tlsInspector } from "./filters.ts";
 import { rbacOf } from "./rbac.ts";
 import { downstreamTls } from "./tls.ts";
 
@@ -30,6 +30,8 @@ export function publicListener(snapshot: ProxySnapshot): ListenerJson {
     statPrefix: PUBLIC_LISTENER,
     trafficDirection: "INBOUND",
     ...exclusive,
+    // A TCP proxy connects to the service at once. The inspector waits for a handshake, so probes do not get that far.
+    ...(!isHttp(inbound.protocol) && { listenerFilters: [tlsInspector] }),
     filterChains: [{ filters, transportSocket: downstreamTls(service, alpnOf(inbound.protocol)) }],
   };
 }

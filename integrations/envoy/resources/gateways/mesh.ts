@@ -1,12 +1,16 @@
-import { datacenterSni, serviceSni } from "#core/mesh";
+import { datacenterSni, type HealthRow, serviceSni } from "#core/mesh";
 import type { ListenerJson } from "#envoy/envoy/config/listener/v3/listener";
 import type { MeshGatewaySnapshot } from "../../gateway-snapshot.ts";
-import { named, type Resource } from "../build.ts";
+import { named, type Resource, unique } from "../build.ts";
+import { breakersOf } from "../clusters.ts";
 import { socketAddress } from "../common.ts";
+import { withIpAddress } from "../endpoints.ts";
 import { exclusive, sniCluster, tcpProxy, tlsInspector } from "../filters.ts";
 import { catalogueCluster } from "./common.ts";
 
 const NAME = "mesh_gateway";
+/** One cluster carries all connections to a datacenter, so Envoy's default of 1,024 is too low. */
+const CONNECTIONS_MAX = 32_768;
 
 /**
  * Returns all resources of a mesh gateway. The gateway does not decrypt connections. It chooses their destination by
@@ -14,13 +18,19 @@ const NAME = "mesh_gateway";
  */
 export function meshGatewayResources(snapshot: MeshGatewaySnapshot): Resource[] {
   const { trustDomain, datacenter, services, remotes } = snapshot;
-  const here = services.flatMap(({ name, subset, rows }) =>
-    catalogueCluster(serviceSni(trustDomain, datacenter, name, subset), rows, { isRemote: false }),
+  const here = services.flatMap(({ namespace, name, subset, rows }) =>
+    clusterFor(serviceSni(trustDomain, datacenter, name, subset, namespace), rows, false),
   );
   const elsewhere = [...remotes].flatMap(([remote, rows]) =>
-    catalogueCluster(datacenterSni(trustDomain, remote), rows, { isRemote: true }),
+    clusterFor(datacenterSni(trustDomain, remote), withIpAddress(rows, true), true),
   );
-  return [...here, ...elsewhere, named("listener", listenerOf(snapshot))];
+  return unique([...here, ...elsewhere, named("listener", listenerOf(snapshot))]);
+}
+
+/** Envoy converts the server name of a connection to lower case before it looks for the cluster. */
+function clusterFor(serverName: string, rows: readonly HealthRow[], isRemote: boolean): Resource[] {
+  const circuitBreakers = breakersOf({ maxConnections: CONNECTIONS_MAX });
+  return catalogueCluster(serverName.toLowerCase(), rows, { isRemote, circuitBreakers });
 }
 
 function listenerOf({ address, port, trustDomain, remotes }: MeshGatewaySnapshot): ListenerJson {
@@ -32,7 +42,7 @@ function listenerOf({ address, port, trustDomain, remotes }: MeshGatewaySnapshot
     ...exclusive,
     listenerFilters: [tlsInspector],
     filterChains: [...remotes.keys()].map((remote) => {
-      const name = datacenterSni(trustDomain, remote);
+      const name = datacenterSni(trustDomain, remote).toLowerCase();
       return {
         filterChainMatch: { serverNames: [`*.${name}`] },
         filters: [tcpProxy(`${NAME}_remote.${remote}`, name)],
