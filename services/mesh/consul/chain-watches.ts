@@ -1,5 +1,12 @@
 import type { ChainTarget, DiscoveryChain, HealthRow } from "#core/mesh";
-import { chainQuery, instancesQuery, parseChain, prefixQuery, targetQuery } from "#integrations/consul";
+import {
+  type BlockingQuery,
+  chainQuery,
+  instancesQuery,
+  parseChain,
+  prefixQuery,
+  targetQuery,
+} from "#integrations/consul";
 import { gatewayDatacenter, type Mirror, throughGateways } from "#integrations/envoy";
 import { MIRROR_ROOT, parseMirrors } from "#mesh/local";
 import { type Called, chainKey, type Chains, withGatewayMode } from "#mesh/source";
@@ -104,7 +111,7 @@ export class ChainWatches implements Chains {
         targets.set(targetKey(key, target), target);
     for (const name of this.#set.keepOnly("target ", targets)) this.#instances.delete(name);
     for (const [name, target] of targets)
-      this.#set.watchInstances(name, targetQuery(target), (rows) => this.#instances.set(name, rows));
+      this.#watchIn(target.Datacenter, name, targetQuery(target), (rows) => this.#instances.set(name, rows));
     this.#watchGateways([...targets.values()].flatMap((target) => this.#gatewayOf(target) ?? []));
   }
 
@@ -112,9 +119,14 @@ export class ChainWatches implements Chains {
     const wanted = new Map(datacenters.map((datacenter) => [`gateways ${datacenter}`, datacenter]));
     for (const name of this.#set.keepOnly("gateways ", wanted)) this.#gateways.delete(name.slice("gateways ".length));
     for (const [name, datacenter] of wanted)
-      this.#set.watchInstances(name, instancesQuery(this.#gatewayService, datacenter), (rows) =>
+      this.#watchIn(datacenter, name, instancesQuery(this.#gatewayService, datacenter), (rows) =>
         this.#gateways.set(datacenter, rows),
       );
+  }
+
+  #watchIn(datacenter: string, name: string, query: BlockingQuery, take: (rows: readonly HealthRow[]) => void): void {
+    if (datacenter === this.#datacenter) this.#set.watchInstances(name, query, take);
+    else this.#set.watchRemoteInstances(name, query, take);
   }
 }
 

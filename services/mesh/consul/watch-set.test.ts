@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { healthOf, type HealthRow, PROXY_WELL } from "#core/mesh";
 import type { Watches } from "#integrations/consul";
+import { ManualTime } from "#test/clients";
 import { WatchSet } from "./watch-set.ts";
 
 function row(status: string): HealthRow {
@@ -30,4 +31,20 @@ test("after a remote Consul agent restarts, its proxies get a grace period befor
   for (const call of due) call();
   answer.changed?.(JSON.stringify([row("critical")]));
   expect([seen.slice(3), due.length]).toEqual([["critical", "critical"], 1]);
+});
+
+test("a datacenter that does not answer has no instances after two seconds, unless it has answered before", async () => {
+  const [timers, seen] = [new ManualTime(), [] as string[]];
+  const watch: Watches["watch"] = ({ path }, observer) => {
+    const answer = { text: JSON.stringify([row("passing")]), defaultPolicy: undefined };
+    if (path === "near") timers.after(100, () => observer.changed(answer));
+    return { [Symbol.dispose]: () => undefined };
+  };
+  const observer = { degraded: () => undefined, recovered: () => undefined };
+  const set = new WatchSet({ timers, watch }, observer, () => undefined);
+  for (const path of ["near", "away", "unwanted"])
+    set.watchRemoteInstances(path, { path, by: "index" }, (rows) => seen.push(`${path} ${rows.length}`));
+  set.keepOnly("unwanted", new Set());
+  await timers.pass(2000);
+  expect(seen).toEqual(["near 1", "away 0"]);
 });

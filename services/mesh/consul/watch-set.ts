@@ -18,6 +18,9 @@ const REPORT_MS = 10_000;
 /** The time that programs have to register their services again after a Consul agent has lost its data. */
 const REGISTER_MS = 20_000;
 
+/** The time for which a proxy waits for the first answer from another datacenter. */
+const REMOTE_WAIT_MS = 2_000;
+
 /** Runs blocking queries with the token of one identity. */
 type Watcher = Pick<Watches, "watch" | "timers">;
 
@@ -114,6 +117,28 @@ export class WatchSet implements Disposable {
       known = latest;
       take(known);
     });
+  }
+
+  /**
+   * Like `watchInstances`, but for another datacenter. If that does not answer soon, it has no instances until it does,
+   * so that its outage cannot hold up the configuration for this datacenter.
+   */
+  watchRemoteInstances(name: string, blockingQuery: BlockingQuery, take: (rows: readonly HealthRow[]) => void): void {
+    if (this.#open.has(name)) return;
+    const timer = this.#watches.timers.after(REMOTE_WAIT_MS, () => {
+      take([]);
+      this.#notifySoon();
+    });
+    this.watchInstances(name, blockingQuery, (rows) => {
+      timer.cancel();
+      take(rows);
+    });
+    const watch = this.#open.get(name);
+    const stop = (): void => {
+      timer.cancel();
+      watch?.[Symbol.dispose]();
+    };
+    this.#open.set(name, { [Symbol.dispose]: stop });
   }
 
   /**
