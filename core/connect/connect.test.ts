@@ -86,3 +86,17 @@ test("settings that have no effect are reported", () => {
   expect(effects('config {\nenvoy_statsd_url = "x"\n}')).toEqual(["ignored"]);
   expect(effects('upstreams {\ndestination_name = "db"\ndestination_peer = "other"\n}')).toEqual(["fails"]);
 });
+
+test.each([
+  ["default", "mesh-gateway", "[2001:db8::1]:443", ""],
+  ["default", "mesh-gateway", "${meta.public_ip}", ""],
+  ["shop", "mesh-gateway", "", 'must be in the namespace "default"'],
+  ["default", "bridge", "", 'must have the name "mesh-gateway"'],
+  ["default", "mesh-gateway", "gateway.example:443", "must be an IP address"],
+])("a native mesh gateway in %s with the name %s and the address %j is checked", (namespace, name, wan, problem) => {
+  const service = `name = "${name}"\nprovider = "nomad"\ntagged_addresses = { wan = "${wan.replace("$", "$$$$")}" }`;
+  const group = `network {}\nservice {\n${service}\nconnect {\ngateway {\nmesh {}\n}\n}\n}`;
+  const { job } = parseJobFile(`job "j" {\nnamespace = "${namespace}"\ngroup "g" {\n${group}\n}\n}`);
+  const { errors } = validateJob(job!, { newId: () => "id" });
+  expect(errors).toEqual(problem ? [expect.stringContaining(problem)] : []);
+});

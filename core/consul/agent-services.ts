@@ -1,3 +1,4 @@
+import { splitHostAndPort } from "#core/values";
 import {
   checksum,
   hostAndPort,
@@ -5,7 +6,6 @@ import {
   type ListedService,
   registeredCheck,
   type Registration,
-  splitHostAndPort,
 } from "./registration.ts";
 
 const REGION = "drover-region";

@@ -60,8 +60,3 @@ export function registeredCheck(serviceId: string, fields: object, script?: obje
 export function hostAndPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
-
-export function splitHostAndPort(text: string, defaultPort: number): { Address: string; Port: number } {
-  const parts = /^(?:\[([^\]]*)\]|([^:]*)):(\d+)$/.exec(text);
-  return parts ? { Address: parts[1] ?? parts[2] ?? "", Port: Number(parts[3]) } : { Address: text, Port: defaultPort };
-}

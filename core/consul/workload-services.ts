@@ -1,6 +1,6 @@
 import { type Failure, failure, FailureError } from "#core/base";
 import { proxyDefinition, proxyPortOf } from "#core/connect";
-import { type Check, type OfferedFrom, placeOf, restartOf, serviceKey } from "#core/discovery";
+import { type Check, isProxyUseless, type OfferedFrom, placeOf, restartOf, serviceKey } from "#core/discovery";
 import {
   consulClusterOf,
   consulServicesOf,
@@ -12,7 +12,7 @@ import {
   type Task,
   type TaskGroup,
 } from "#core/model";
-import { formatDuration } from "#core/values";
+import { formatDuration, splitHostAndPort } from "#core/values";
 import { gatewayRegistration, sidecarRegistration } from "./proxies.ts";
 import {
   checksum,
@@ -21,7 +21,6 @@ import {
   registeredCheck,
   type RegisteredCheck,
   type Registration,
-  splitHostAndPort,
   withoutEmpty,
 } from "./registration.ts";
 
@@ -64,15 +63,14 @@ export function workloadServices(from: OfferedFrom): WorkloadService[] {
 
 /**
  * Returns a service together with its sidecar, or as a gateway. A sidecar or gateway is included only while the task of
- * its proxy is serving.
+ * its proxy and the task behind it are serving.
  */
 function withProxy(source: Source): WorkloadService[] {
   const { service, group, serving, text } = source;
   const own = workloadService(source);
-  const task = proxiesIn(group).find((each) => each.service === service)?.task;
-  if (!task) return [own];
+  if (!proxiesIn(group).some((each) => each.service === service)) return [own];
   const sidecar = service.connect?.sidecarService;
-  if (!serving.tasks.includes(task.name)) return sidecar ? [own] : [];
+  if (isProxyUseless(service, group, serving)) return sidecar ? [own] : [];
   const definition = proxyDefinition(service, source);
   const place = placeOf(proxyPortOf(service), "host", undefined, source) ?? { address: source.nodeAddress, port: 0 };
   if (!sidecar || definition.kind !== "connect-proxy")

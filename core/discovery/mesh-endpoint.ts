@@ -16,7 +16,7 @@ export function meshEndpointOf(
   from: EndpointFrom,
 ): MeshEndpoint | null {
   const [{ connect }, kind] = [service, connectRoleOf(service)];
-  if (!connect || (kind !== "proxy" && kind !== "ingress" && kind !== "terminating")) return null;
+  if (!connect || kind === undefined || kind === "native") return null;
   const { allocation, resolve } = from;
   const isCanary = allocation.deploymentStatus?.canary === true;
   const written = { ...((isCanary ? service.canaryMeta : null) ?? service.meta), ...connect.sidecarService?.meta };
@@ -36,5 +36,6 @@ export function meshEndpointOf(
       drover_canary: String(isCanary),
     },
     weight: service.weights?.passing ?? 1,
+    wan: kind === "mesh" ? resolve(service.taggedAddresses?.["wan"] ?? "", undefined) : "",
   };
 }

@@ -19,4 +19,4 @@ export {
   serviceAskedFor,
 } from "./dns-answer.ts";
 export { type OfferedFrom, offeredServices, placeOf, serviceKey } from "./offered.ts";
-export { type Serving, servingNow } from "./serving.ts";
+export { isProxyUseless, type Serving, servingNow } from "./serving.ts";

@@ -10,7 +10,7 @@ import type {
   TaskGroup,
 } from "#core/model";
 import { meshEndpointOf } from "./mesh-endpoint.ts";
-import type { Serving } from "./serving.ts";
+import { isProxyUseless, type Serving } from "./serving.ts";
 
 /** The part of an allocation that a service belongs to: one of its tasks, or the group if this is undefined. */
 export type ServiceOwner = string | undefined;
@@ -87,14 +87,24 @@ function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): Offere
     key: serviceKey(service, owner, from),
     name,
     ...own,
-    notReady: false,
-    mesh: meshEndpointOf(service, { ...own, ...sidecarPlace(service, from) }, from),
+    notReady: isProxyUseless(service, from.group, from.serving),
+    mesh: meshEndpointOf(
+      service,
+      { ...own, ...(sidecarPlace(service, from) ?? unnamedGatewayPlace(service, from)) },
+      from,
+    ),
   };
 }
 
 /** Returns the address at which the sidecar of a service accepts calls, or undefined if the service has no sidecar. */
 export function sidecarPlace(service: Service, from: OfferedFrom): Place | undefined {
   return service.connect?.sidecarService ? placeOf(proxyPortOf(service), "host", undefined, from) : undefined;
+}
+
+/** Returns the address of a mesh gateway whose service names no port, and which uses the one that the servers add. */
+function unnamedGatewayPlace(service: Service, from: OfferedFrom): Place | undefined {
+  const isUnnamed = service.connect?.gateway?.mesh && service.portLabel === "";
+  return isUnnamed ? placeOf(proxyPortOf(service), "host", undefined, from) : undefined;
 }
 
 export interface Place {

@@ -1,4 +1,4 @@
-import { isTaskPaused } from "#core/model";
+import { isTaskPaused, proxiesIn, type Service, type TaskGroup } from "#core/model";
 import type { AllocMachine } from "#core/runner";
 
 /** The parts of an allocation whose services answer at this moment. */
@@ -26,4 +26,16 @@ export function servingNow(machine: Pick<AllocMachine, "isStopping" | "tasks">):
     group: haveStarted && mains.some((task) => !task.isDead && !task.isEnding),
     tasks: tasks.filter((task) => task.phase === "running" && !task.isEnding).map(({ spec }) => spec.name),
   };
+}
+
+/**
+ * Whether a service has a proxy that callers must avoid, because the proxy or the task behind it does not run. That
+ * task is the one that the service names, or else any main task. Callers thus need not wait for a check to fail.
+ */
+export function isProxyUseless(service: Service, group: TaskGroup, serving: Serving): boolean {
+  const proxy = proxiesIn(group).find((each) => each.service === service);
+  if (!proxy) return false;
+  const named = (group.tasks ?? []).filter(({ name }) => name === service.taskName);
+  const behind = named.length > 0 ? named : (group.tasks ?? []).filter(({ lifecycle }) => !lifecycle?.hook);
+  return !serving.tasks.includes(proxy.task.name) || !behind.some(({ name }) => serving.tasks.includes(name));
 }

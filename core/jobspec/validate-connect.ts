@@ -6,7 +6,7 @@ import {
   type Service,
   type TaskGroup,
 } from "#core/model";
-import { parseCidr } from "#core/values";
+import { parseCidr, parseIp, splitHostAndPort } from "#core/values";
 import { firstOf, grouped, type Problems, quoted, when } from "./problems.ts";
 
 /** Checks the Connect block of a service on its own. */
@@ -120,16 +120,31 @@ function terminatingFaults({ terminating }: ConsulGateway): Problems {
 export function connectGroupProblems(job: Job): Problems {
   return (job.taskGroups ?? []).flatMap((group) => {
     const meshed = (group.services ?? []).filter((service) => service.connect !== null);
-    return meshed.length === 0 ? [] : firstProblem(group, meshed);
+    return meshed.length === 0 ? [] : firstProblem(job, group, meshed);
   });
 }
 
-function firstProblem(group: TaskGroup, services: readonly Service[]): Problems {
+function firstProblem(job: Job, group: TaskGroup, services: readonly Service[]): Problems {
   return firstOf(
     ...services.flatMap((service) => networkFaults(group, service)).map((text) => [true, text] as const),
     ...transparentGroupFaults(group, services).map((text) => [true, text] as const),
     ...sharedUpstreams(group, services).map((text) => [true, text] as const),
     ...portlessUpstreams(group, services).map((text) => [true, text] as const),
+    ...services.flatMap((service) => nativeGatewayFaults(job, service)).map((text) => [true, text] as const),
+  );
+}
+
+/** The native mesh finds its mesh gateways under one name, and they serve all namespaces. */
+function nativeGatewayFaults({ namespace }: Job, { name, provider, connect, taggedAddresses }: Service): Problems {
+  if (provider !== "nomad" || !connect?.gateway?.mesh) return [];
+  const wan = taggedAddresses?.["wan"] ?? "";
+  const { Address: address, Port: port } = splitHostAndPort(wan, 1);
+  const isUsable = wan === "" || wan.includes("${") || (parseIp(address) !== undefined && port > 0 && port < 65_536);
+  const where = `mesh gateway ${quoted(name)}`;
+  return when(
+    [name !== "mesh-gateway", `${where}: in the native mesh, its service must have the name "mesh-gateway"`],
+    [namespace !== "default", `${where}: it serves all namespaces, so its job must be in the namespace "default"`],
+    [!isUsable, `${where}: the tagged address wan must be an IP address with an optional port, not ${quoted(wan)}`],
   );
 }
 

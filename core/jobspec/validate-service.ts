@@ -196,7 +196,6 @@ function nativeFaults(service: Service): Problems {
         service.connect?.native === true,
         'Connect Native needs Consul; use a sidecar_service, or set provider = "consul"',
       ],
-      [Boolean(service.connect?.gateway?.mesh), 'A mesh gateway needs Consul; set provider = "consul"'],
       [service.enableTagOverride, "Service with provider nomad cannot enable tag override"],
     ),
   ];

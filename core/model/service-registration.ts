@@ -45,12 +45,14 @@ export function isServiceName(name: string): boolean {
 }
 
 const meshEndpointFields = {
-  kind: openWord<"proxy" | "ingress" | "terminating">(1),
+  kind: openWord<"proxy" | "ingress" | "terminating" | "mesh">(1),
   address: text(2),
   port: int(3),
   tags: list(4, text),
   meta: map(5, text),
   weight: int(6),
+  /** The address at which other regions reach a mesh gateway, with or without a port, if that is another one. */
+  wan: text(410, { omitEmpty: true }),
 };
 /** The place at which the native mesh reaches an instance, and the properties by which subsets select it. */
 export interface MeshEndpoint extends InferFields<typeof meshEndpointFields> {}

@@ -15,6 +15,7 @@ export { formatCoreList, parseCoreList } from "./core-list.ts";
 export { nextCron, parseCron } from "./cron.ts";
 export { type DecimalDigits, decimalExpansion, formatDecimal } from "./decimal.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
+export { splitHostAndPort } from "./host-and-port.ts";
 export { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 export { compileRegex, escapeRegex, type Regex, type RegexMatch } from "./regex.ts";
 export {

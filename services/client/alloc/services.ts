@@ -86,7 +86,7 @@ export class AllocServices {
   offered(group: TaskGroup): readonly OfferedService[] | null {
     if (!hasServices(group, "nomad")) return null;
     const { notReady } = this.#checks;
-    return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: notReady.has(each.key) }));
+    return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: each.notReady || notReady.has(each.key) }));
   }
 
   /** The last known addresses of the group, if it has a network of its own. */
