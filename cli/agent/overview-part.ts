@@ -4,10 +4,11 @@ import type { Regions } from "#federation/region";
 import { readOverview, YieldQueue } from "#server/http";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
+import { nameOfRules } from "./sharing-part.ts";
 
 /** Creates the service that exchanges overviews with the other regions, and gives it this region's state to read. */
 export function openOverviews(
-  { acl }: AgentOptions["settings"],
+  settings: AgentOptions["settings"],
   regions: Regions,
   state: { readonly store: Store },
   { clock, timers, random, logger }: Pick<Machine, "clock" | "timers" | "random" | "logger">,
@@ -16,11 +17,7 @@ export function openOverviews(
   return new Overviews({
     regions,
     read: (name) => readOverview(state.store, name),
-    rules() {
-      const { row } = state.store.sharing;
-      if (!acl?.enabled) return "no access control";
-      return row?.hasJoined ? `rules of ${row.authority.origin}` : "";
-    },
+    rules: () => nameOfRules(settings, state.store),
     nextTurn: () => turns.next(),
     clock,
     timers,

@@ -99,6 +99,7 @@ function assemble(
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const overviews = openOverviews(options.settings, federation.regions, consensus, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
+  const { mesh, exchange } = openNativeMesh(options, { ...federation, consensus, keyring, watches, disk }, machine);
   const { metrics, settings } = machine.telemetry;
   const { autopilot } = cluster.membership;
   metrics.addCollector(() =>
@@ -113,6 +114,7 @@ function assemble(
     tokens.collector.lead(false);
     variables.locks.lead(false);
     overviews.close();
+    exchange.lead(false);
     cluster.membership.close();
     await consensus.stop();
     await userServices.close();
@@ -131,7 +133,7 @@ function assemble(
     nodes,
     overviews,
     sharedRules,
-    mesh: openNativeMesh(options, { consensus, keyring, watches, disk }, machine),
+    mesh,
     signIn: openSignIn(options, { consensus, keyring, tokens }, machine),
     tokens,
     variables,

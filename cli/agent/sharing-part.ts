@@ -1,4 +1,5 @@
 import { partsOf } from "#core/sharing";
+import type { Store } from "#core/store";
 import type { Regions } from "#federation/region";
 import { type ReplicationPorts, SharedRules } from "#federation/replication";
 import type { Consensus } from "#server/consensus";
@@ -37,6 +38,12 @@ export function openSharedRules(
   consensus.onRestored(() => rules.stateReplaced());
   consensus.onLeadership(({ isEstablished }) => rules.lead(isEstablished));
   return rules;
+}
+
+/** Names the rules by which a region checks tokens. The name is empty if the region shares them with nobody. */
+export function nameOfRules({ acl }: AgentOptions["settings"], { sharing: { row } }: Store): string {
+  if (!acl?.enabled) return "no access control";
+  return row?.hasJoined ? `rules of ${row.authority.origin}` : "";
 }
 
 function contextOf(key: string): string {

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import { MeshAuthority, type StoredMeshEntry } from "#core/model";
+import { MeshAuthority, MeshCopy, MeshSubject, type StoredMeshEntry } from "#core/model";
 import {
   checkEntryChange,
   Entries,
@@ -10,24 +10,37 @@ import {
   type SourceChange,
   withSource,
 } from "#core/native-mesh";
-import { bool, type InferFields, int, struct, text } from "#core/schema";
+import { bool, type InferFields, int, list, ref, struct, text } from "#core/schema";
 import type { Store } from "#core/store";
 import type { Applying, Outcome } from "./outcome.ts";
 
 /** The limits of the configuration entries in one namespace: their number, and their total length in characters. */
 const ENTRIES_MAX = 5_000;
 const TOTAL_LENGTH_MAX = 8 * 1024 * 1024;
+/** The maximum total length of the copies from other regions, in characters. */
+const COPIES_LENGTH_MAX = 32 * 1024 * 1024;
 
 /** `checkIndex` is the modify index that the entry must have. With 0, the entry must not exist. */
 const putFields = { namespace: text(1), json: text(2), checkIndex: int(3, { nullable: true }) };
 const deleteFields = { namespace: text(1), kind: text(2), name: text(3), checkIndex: int(4, { nullable: true }) };
 const sourceFields = { namespace: text(1), destination: text(2), source: text(3), json: text(4), mayReplace: bool(5) };
+const copiesFields = {
+  put: list(
+    1,
+    ref.of(() => MeshCopy),
+  ),
+  remove: list(
+    2,
+    ref.of(() => MeshSubject),
+  ),
+};
 
 export const meshCommandTypes = {
   meshEntryPut: { number: 385, payload: struct("MeshEntryPut", putFields) },
   meshEntryDelete: { number: 386, payload: struct("MeshEntryDelete", deleteFields) },
   meshIntentionChange: { number: 387, payload: struct("MeshIntentionChange", sourceFields) },
   meshAuthorityPut: { number: 388, payload: MeshAuthority },
+  meshCopiesChange: { number: 410, payload: struct("MeshCopiesChange", copiesFields) },
 } as const;
 
 export const meshRules = {
@@ -35,6 +48,7 @@ export const meshRules = {
   meshEntryDelete: deleteEntry,
   meshIntentionChange: changeIntention,
   meshAuthorityPut: putAuthority,
+  meshCopiesChange: changeCopies,
 };
 
 function putEntry(applying: Applying, { namespace, json, checkIndex }: InferFields<typeof putFields>): Result<Outcome> {
@@ -108,5 +122,18 @@ function putAuthority({ store, index }: Applying, authority: MeshAuthority): Res
   if (authority.modifyIndex !== (store.mesh.authority.row?.modifyIndex ?? 0))
     return err("conflict", "the certificate authority has changed in the meantime", { hint: "try again" });
   store.mesh.authority.put({ ...authority, modifyIndex: index });
+  return ok({});
+}
+
+/** Only lists of instances give way at the limit, because all calls between regions need the other copies. */
+function changeCopies({ store }: Applying, { put, remove }: InferFields<typeof copiesFields>): Result<Outcome> {
+  const { copies } = store.mesh;
+  for (const subject of remove ?? []) copies.delete(subject);
+  for (const copy of put ?? []) {
+    const growth = copy.json.length - (copies.get(copy.subject)?.json.length ?? 0);
+    const fits = copy.subject.topic !== "endpoints" || growth <= 0 || copies.length + growth <= COPIES_LENGTH_MAX;
+    const problem = "this region knows too many instances of other regions; call them through mesh gateways";
+    copies.put(fits ? copy : { ...copy, json: "[]", problem });
+  }
   return ok({});
 }

@@ -14,6 +14,7 @@ import {
   JobSubmission,
   JobSummary,
   MeshAuthority,
+  MeshCopy,
   Namespace,
   Node,
   NodePool,
@@ -177,6 +178,12 @@ const sections: readonly Section[] = [
     MeshAuthority,
     (store) => (store.meshAuthority ? [store.meshAuthority] : []),
     (store, row) => store.mesh.authority.put(row),
+  ),
+  section(
+    160,
+    MeshCopy,
+    (store) => store.meshCopies.values(),
+    (store, row) => store.mesh.copies.put(row),
   ),
   section(
     45,

@@ -107,20 +107,41 @@ export type MeshTopic =
   | "proxies"
   | "instances"
   | "gateway-services"
-  | "destinations";
+  | "destinations"
+  | "regions"
+  | "exported-services"
+  | "exported-subsets"
+  | "authority"
+  | "gateways"
+  | "endpoints"
+  | "health";
 
 const subjectFields = {
   topic: openWord<MeshTopic>(1),
   namespace: text(2),
   name: text(3),
-  /** The kind of an entry or a gateway, the region of a chain, or the filter for instances. */
+  /** The kind of an entry or a gateway, the region of a chain, the filter for instances, or the name of a subset. */
   detail: text(4),
   /** The version that the node already has, if any. */
   version: text(5),
+  /** The region whose state is meant, if that is another one. */
+  region: text(410, { omitEmpty: true }),
 };
 /** A part of the mesh's state that a node follows for its proxies. */
 export interface MeshSubject extends InferFields<typeof subjectFields> {}
 export const MeshSubject: Struct<MeshSubject, DraftFields<typeof subjectFields>> = struct("MeshSubject", subjectFields);
+
+const copyFields = {
+  /** Its version is the one that the other region has given to the content. */
+  subject: ref(1, () => MeshSubject),
+  /** The content, which is always a list. */
+  json: text(2),
+  /** Says why the list is empty, if users can do something about it. */
+  problem: text(3),
+};
+/** The last known content of a subject of another region. */
+export interface MeshCopy extends InferFields<typeof copyFields> {}
+export const MeshCopy: Struct<MeshCopy, DraftFields<typeof copyFields>> = struct("MeshCopy", copyFields);
 
 /** The maximum number of subjects that one node can follow. */
 export const MESH_SUBJECTS_MAX = 8192;

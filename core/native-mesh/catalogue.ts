@@ -1,5 +1,5 @@
 /** Derives the catalogue of the mesh from the services that allocations offer. */
-import { ANY_SOURCE, coversSource } from "#core/mesh";
+import { ANY_SOURCE, coversSource, MESH_GATEWAY } from "#core/mesh";
 import type { MeshEndpoint, MeshInstance, RegisteredService } from "#core/model";
 import { rowKey, servicesAt, type Store, type WatchKey, watchKey } from "#core/store";
 import type { Entries } from "./entries.ts";
@@ -9,6 +9,8 @@ import { intentionsFor } from "./intentions.ts";
 export interface Watched<T> {
   readonly value: T;
   readonly watch: readonly WatchKey[];
+  /** Says why the result is empty, if users can do something about it. */
+  readonly problem?: string | undefined;
 }
 
 /** A service behind a gateway, in the form of Consul's `GET /v1/catalog/gateway-services/:gateway`. */
@@ -37,12 +39,7 @@ const SERVICES = "service_registrations";
  * gateway selects the subset itself, so `selects` does not apply to it.
  */
 export function proxiesOf(store: Store, namespace: string, name: string, selects: Selection): Watched<MeshInstance[]> {
-  const { mesh } = store;
-  const names = [name, ...(roleOfService(store, namespace, name) === "outsider" ? ["*"] : [])];
-  const referrers = names.flatMap((each) => [...mesh.referringTo(namespace, each)]);
-  const gateways = [
-    ...new Set(referrers.filter(({ kind }) => kind === "terminating-gateway").map((each) => each.name)),
-  ];
+  const gateways = terminatingGatewaysOf(store, namespace, name);
   return {
     value: [
       ...instancesWith("proxy", store, namespace, name).filter(selects),
@@ -53,6 +50,28 @@ export function proxiesOf(store: Store, namespace: string, name: string, selects
       ...[name, ...gateways].map((each) => watchKey.row(SERVICES, each, namespace)),
     ],
   };
+}
+
+/** Whether a registered service has sidecars, or a terminating gateway that serves it. */
+export function isInMesh(store: Store, namespace: string, name: string): boolean {
+  return roleOfService(store, namespace, name) === "proxy" || terminatingGatewaysOf(store, namespace, name).length > 0;
+}
+
+function terminatingGatewaysOf(store: Store, namespace: string, name: string): string[] {
+  const names = [name, ...(roleOfService(store, namespace, name) === "outsider" ? ["*"] : [])];
+  const referrers = names.flatMap((each) => [...store.mesh.referringTo(namespace, each)]);
+  return [...new Set(referrers.filter(({ kind }) => kind === "terminating-gateway").map((each) => each.name))];
+}
+
+/** Returns the mesh gateways of the region that can take connections. */
+export function meshGatewaysOf(store: Store): Watched<MeshEndpoint[]> {
+  const { allocations, services } = store;
+  const value = [...(services.get("default", MESH_GATEWAY)?.slots ?? [])].flatMap((slot) =>
+    servicesAt(allocations, slot).flatMap((each) =>
+      each.mesh?.kind === "mesh" && isReady(store, slot, each) ? [each.mesh] : [],
+    ),
+  );
+  return { value, watch: [watchKey.row(SERVICES, MESH_GATEWAY, "default")] };
 }
 
 /** Returns the instances of a service that are outside the mesh, which a terminating gateway calls. */
@@ -150,15 +169,19 @@ function instancesWith(role: Role, store: Store, namespace: string, name: string
   return instances.toSorted((left, right) => (left.service.id < right.service.id ? -1 : 1));
 }
 
-function instanceOf({ allocations, nodes }: Store, slot: number, service: RegisteredService): MeshInstance {
+function isReady({ allocations }: Store, slot: number, { notReady }: RegisteredService): boolean {
+  return !notReady && allocations.clientAt(slot) !== "unknown";
+}
+
+function instanceOf(store: Store, slot: number, service: RegisteredService): MeshInstance {
+  const { allocations, nodes } = store;
   const nodeSlot = allocations.columns.node.get(slot);
   const { name = "", datacenter = "" } = nodes.at(nodeSlot) ?? {};
-  const { address, port, tags, meta, weight }: Omit<MeshEndpoint, "kind"> = service.mesh ?? {
+  const { address, port, tags, meta, weight }: Omit<MeshEndpoint, "kind" | "wan"> = service.mesh ?? {
     ...service,
     meta: null,
     weight: 1,
   };
-  const isReady = !service.notReady && allocations.clientAt(slot) !== "unknown";
   return {
     node: { id: nodes.idAt(nodeSlot), node: name, datacenter },
     service: {
@@ -170,6 +193,6 @@ function instanceOf({ allocations, nodes }: Store, slot: number, service: Regist
       meta: meta ?? {},
       weights: { passing: weight, warning: weight },
     },
-    checks: [{ checkId: "ready", status: isReady ? "passing" : "critical" }],
+    checks: [{ checkId: "ready", status: isReady(store, slot, service) ? "passing" : "critical" }],
   };
 }

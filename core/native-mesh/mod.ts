@@ -2,6 +2,7 @@
  * The service mesh that needs no Consul. This module checks configuration entries, and derives from the state of the
  * region what proxies would otherwise get from Consul: discovery chains, intentions and instances.
  */
+export { type ExportedTarget, isSharedSubject, type TrustedRegion } from "./across-regions.ts";
 export type { ServedService } from "./catalogue.ts";
 export { checkEntryChange, type EntryChange } from "./check-change.ts";
 export { compileChain } from "./compile-chain.ts";

@@ -1,9 +1,14 @@
 import { mayBecome, mayRunTasks } from "#core/keyring";
-import type { Service } from "#core/model";
+import type { MeshTopic, Service } from "#core/model";
 import type { Store } from "#core/store";
 import { servedServices } from "./catalogue.ts";
 import { Entries } from "./entries.ts";
 import type { SubjectName } from "./subjects.ts";
+
+/** The topics that belong to no namespace, and that every proxy may need. */
+const COMMON_TOPICS: readonly MeshTopic[] = ["roots", "regions", "gateways"];
+/** The topics that a caller needs about a service of another namespace. */
+const CALLER_TOPICS: readonly MeshTopic[] = ["chain", "proxies", "endpoints", "health"];
 
 /** Says what a node may do in the mesh. All rights come from the services of its unfinished allocations. */
 export class NodeRights {
@@ -12,6 +17,7 @@ export class NodeRights {
   readonly #services = new Map<string, Set<Service>>();
   /** The namespaces that the upstreams of those services refer to. */
   readonly #called = new Set<string>();
+  #hasMeshGateway = false;
 
   constructor(store: Store, nodeId: string) {
     this.#store = store;
@@ -23,9 +29,11 @@ export class NodeRights {
     }
   }
 
-  mayRead({ topic, namespace }: SubjectName): boolean {
-    if (topic === "roots" || this.#services.has(namespace)) return true;
-    return (topic === "chain" || topic === "proxies") && this.#called.has(namespace);
+  mayRead({ topic, namespace, region }: SubjectName): boolean {
+    if (topic === "exported-services" || topic === "exported-subsets") return this.#hasMeshGateway;
+    if (COMMON_TOPICS.includes(topic) || this.#services.has(namespace)) return true;
+    if (topic === "endpoints" && !region && this.#hasMeshGateway) return true;
+    return CALLER_TOPICS.includes(topic) && this.#called.has(namespace);
   }
 
   /** Whether the node may have the certificate of a service, because it runs the service or a gateway in front of it. */
@@ -43,6 +51,7 @@ export class NodeRights {
 
   #add(namespace: string, service: Service): void {
     this.#services.set(namespace, (this.#services.get(namespace) ?? new Set<Service>()).add(service));
+    if (namespace === "default" && service.connect?.gateway?.mesh) this.#hasMeshGateway = true;
     for (const upstream of service.connect?.sidecarService?.proxy?.upstreams ?? [])
       if (upstream.destinationNamespace !== "") this.#called.add(upstream.destinationNamespace);
   }

@@ -2,6 +2,15 @@ import { err, ok, type Result } from "#core/base";
 import { MeshInstance, type MeshSubject, MeshTrust } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
+import {
+  endpointRows,
+  exportedServices,
+  exportedSubsets,
+  gatewayRows,
+  healthRows,
+  ownRoots,
+  trustedRegions,
+} from "./across-regions.ts";
 import { destinationsFor, outsidersOf, proxiesOf, servedServices, type Watched } from "./catalogue.ts";
 import { compileChain } from "./compile-chain.ts";
 import { Entries } from "./entries.ts";
@@ -15,10 +24,10 @@ import { intentionsFor } from "./intentions.ts";
  */
 export const TRUST_DOMAIN = "mesh.drover";
 
-export type SubjectName = Omit<MeshSubject, "version">;
+export type SubjectName = Omit<MeshSubject, "version" | "region"> & { readonly region?: string };
 
-export function subjectKey({ topic, namespace, name, detail }: SubjectName): string {
-  return JSON.stringify([topic, namespace, name, detail]);
+export function subjectKey({ topic, namespace, name, detail, region = "" }: SubjectName): string {
+  return JSON.stringify([topic, namespace, name, detail, region]);
 }
 
 /** Returns the current content of a subject as JSON, in the format that Consul uses for the same data. */
@@ -49,6 +58,20 @@ export function readSubject(store: Store, subject: SubjectName, region: string):
       return asJson(servedServices(store, entries, detail, name));
     case "destinations":
       return asJson(destinationsFor(store, entries, name));
+    case "regions":
+      return asJson(trustedRegions(store));
+    case "exported-services":
+      return asJson(exportedServices(store));
+    case "exported-subsets":
+      return asJson(exportedSubsets(store));
+    case "authority":
+      return asJson(ownRoots(store));
+    case "gateways":
+      return asJson(gatewayRows(store, region));
+    case "endpoints":
+      return asJson(endpointRows(store, subject, region));
+    case "health":
+      return asJson(healthRows(store, subject, region));
     default:
       return err("not_built", `this server does not know the topic ${JSON.stringify(topic)}`, {
         hint: "upgrade the servers before the nodes",
@@ -56,8 +79,8 @@ export function readSubject(store: Store, subject: SubjectName, region: string):
   }
 }
 
-function asJson({ value, watch }: Watched<unknown>): Result<Watched<string>> {
-  return ok({ value: JSON.stringify(value ?? null), watch });
+function asJson(watched: Watched<unknown>): Result<Watched<string>> {
+  return ok({ ...watched, value: JSON.stringify(watched.value ?? null) });
 }
 
 function readInstances(store: Store, { topic, namespace, name, detail }: SubjectName): Result<Watched<string>> {

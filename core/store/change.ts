@@ -38,6 +38,7 @@ export const tableNames = [
   "timelines",
   "mesh_entries",
   "mesh_authority",
+  "mesh_copies",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

@@ -11,6 +11,7 @@ import type {
   JobSubmission,
   JobSummary,
   MeshAuthority,
+  MeshCopy,
   Namespace,
   Node,
   NodePool,
@@ -69,6 +70,7 @@ export interface FrozenStore extends Disposable {
   readonly admissionPolicies: RowTable<AdmissionPolicy>;
   readonly meshEntries: RowTable<StoredMeshEntry>;
   readonly meshAuthority: MeshAuthority | undefined;
+  readonly meshCopies: RowTable<MeshCopy>;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly quotas: RowTable<StoredQuota>;
@@ -107,6 +109,7 @@ export function freeze(store: Store): FrozenStore {
     admissionPolicies: store.admissionPolicies.rows.clone(),
     meshEntries: store.mesh.entries.clone(),
     meshAuthority: store.mesh.authority.row,
+    meshCopies: store.mesh.copies.rows.clone(),
     nodePools: store.nodePools.clone(),
     namespaces: store.namespaces.clone(),
     quotas: store.quotas.rows.clone(),

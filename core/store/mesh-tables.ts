@@ -1,5 +1,6 @@
 import type { MeshAuthority, StoredMeshEntry } from "#core/model";
 import type { RowChange } from "./change.ts";
+import { MeshCopies } from "./mesh-copies.ts";
 import { rowKey, RowTable } from "./row-table.ts";
 import { SingleRow } from "./single-row.ts";
 
@@ -9,11 +10,12 @@ interface EntryUsage {
   readonly length: number;
 }
 
-/** The configuration entries and the certificate authority of the native service mesh. */
+/** The native service mesh: its configuration entries, its certificate authority, and its copies from other regions. */
 export class MeshTables {
   /** The rows are ordered by namespace, kind and name. */
   readonly entries = new RowTable<StoredMeshEntry>();
   readonly authority: SingleRow<MeshAuthority>;
+  readonly copies: MeshCopies;
   readonly #byReference = new RowTable<StoredMeshEntry>();
   readonly #usage = new Map<string, EntryUsage>();
   readonly #note: (change: RowChange) => void;
@@ -21,6 +23,7 @@ export class MeshTables {
   constructor(note: (change: RowChange) => void) {
     this.#note = note;
     this.authority = new SingleRow("mesh_authority", note);
+    this.copies = new MeshCopies(note);
   }
 
   entry(namespace: string, kind: string, name: string): StoredMeshEntry | undefined {

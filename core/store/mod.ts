@@ -26,6 +26,7 @@ export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";
 export { variableSizeBytes, volumeSizeMib } from "./storage-sizes.ts";
 export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts";
 export { partsOfServiceId, readServices, serviceInstances } from "./read-services.ts";
+export { meshCopyKey } from "./mesh-copies.ts";
 export { servicesAt } from "./service-table.ts";
 export { isBroken, nextAttemptAt, rescheduleEventsAt } from "./reschedule.ts";
 export { rowKey, RowTable, versionKey } from "./row-table.ts";

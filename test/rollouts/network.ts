@@ -27,9 +27,10 @@ export class RegionNetwork {
       isReachable: (region) => this.#names.includes(region) && this.#connects(own, region),
       onChange: () => {},
       answer: (message, handler) => void this.#handlers.set(`${own} ${message.name}`, handler),
-      send: (to, message, request, { timeoutMs }) =>
+      send: (to, message, request, { timeoutMs, signal }) =>
         new Promise((resolve) => {
           const timeout = this.#timers.after(timeoutMs, () => resolve(err("timeout", "no answer")));
+          signal?.addEventListener("abort", () => resolve(err("cancelled", "the message was cancelled")));
           this.onSend(message.name, to);
           const deliver = async (): Promise<void> => {
             const answer = await this.#handle(own, to, message, request);

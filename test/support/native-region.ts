@@ -17,6 +17,8 @@ import {
 import { empty } from "#core/schema";
 import { readAllocation, Watches } from "#core/store";
 import { decodeJson, encodeJson } from "#core/wire";
+import { MeshExchange } from "#federation/mesh";
+import type { Regions } from "#federation/region";
 import type { MeshSnapshot } from "#integrations/envoy";
 import { NativeMesh } from "#mesh/native";
 import { FileWrapper, Keyring } from "#server/keyring";
@@ -30,27 +32,33 @@ const logger: Logger = { log: () => undefined, child: () => logger };
 /** The server's and the node's parts of the native mesh in one process, with one node and a manual clock. */
 export class NativeRegion implements Disposable {
   readonly book = regionBook([sampleNode(1)]);
-  readonly time = new ManualTime();
+  readonly time: ManualTime;
   readonly keyring: Keyring;
   readonly mesh: Mesh;
   readonly node: NativeMesh;
+  readonly exchange: MeshExchange | undefined;
   /** The answers that the node has received to its blocking requests. */
   readonly answers: string[] = [];
   readonly problems: string[] = [];
   isReachable = true;
+  /** Regions connect their meshes only if this is the same in both. */
+  rules = "shared";
   readonly #watches = new Watches();
   readonly #folder = mkdtempSync(join(tmpdir(), "drover-native-mesh-"));
   #signing: Promise<unknown> | undefined;
 
-  constructor(region = "global") {
+  /** Regions that are federated need the same `time`. */
+  constructor(region = "global", time = new ManualTime(), regions?: Regions) {
+    this.time = time;
     const { machine, store } = this.book;
     const apply = machine.apply.bind(machine);
     machine.apply = (index, bytes) => {
       const applied = apply(index, bytes);
       this.#watches.notify(applied.changes, store);
+      this.exchange?.changed(applied.changes);
       return applied;
     };
-    this.time.adjust(Date.now());
+    this.time.adjust(Date.now() - time.nowMs());
     const common = { clock: this.time, timers: this.time, random: new Prng(1), region };
     const ports = {
       ...common,
@@ -62,11 +70,16 @@ export class NativeRegion implements Disposable {
     this.mesh = new Mesh({
       ...ports,
       watches: this.#watches,
+      follow: (subject) => this.exchange?.follow(subject) ?? err("no_path", "the region is not federated"),
       cipher: this.keyring,
       diskRefusal: () => undefined,
       certificateLifeMs: 3_600_000,
     });
     this.keyring.addUser(this.mesh.authority);
+    const news = this.mesh.subjects.newsForRegion.bind(this.mesh.subjects);
+    this.exchange =
+      regions && new MeshExchange({ ...ports, regions, watches: this.#watches, news, rules: () => this.rules, logger });
+    this.exchange?.lead(true);
     this.node = new NativeMesh({ ...common, post: (path, body, signal) => this.#post(path, body, signal) });
   }
 

@@ -1,5 +1,5 @@
 import { backoffMs, err, type Failure, ok, type TimerHandle } from "#core/base";
-import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, MeshWatch } from "#core/model";
+import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, type MeshSubject, MeshWatch } from "#core/model";
 import { subjectKey, type SubjectName } from "#core/native-mesh";
 import { encodeJson } from "#core/wire";
 import { type Followed, type NativePorts, SharedValue } from "./followed.ts";
@@ -90,7 +90,7 @@ export class Feed {
     const request = (this.#request = new AbortController());
     this.#timer = timers.after(WAIT_MS + LATE_MS, () => request.abort());
     const asked = fitting([...this.#subscriptions.values()]);
-    const body = encodeJson(MeshWatch, { subjects: asked.map(({ subject, version }) => ({ ...subject, version })) });
+    const body = encodeJson(MeshWatch, { subjects: asked.map(({ subject, version }) => versioned(subject, version)) });
     // The first request after a failure does not block, so that the end of an outage is noticed at once.
     const answer = await post(
       `/v1/mesh/watch?index=${this.#failures === 0 ? 1 : 0}&wait=${WAIT_MS}ms`,
@@ -113,8 +113,12 @@ export class Feed {
   }
 }
 
+function versioned(subject: SubjectName, version: string): MeshSubject {
+  return { region: "", ...subject, version };
+}
+
 function subscriptionTo(subject: SubjectName, release: () => void): Subscription {
-  const alone = encodeJson(MeshWatch, { subjects: [{ ...subject, version: LONG_VERSION }] });
+  const alone = encodeJson(MeshWatch, { subjects: [versioned(subject, LONG_VERSION)] });
   const bytes = Math.max(SUBJECT_BYTES_MIN, Buffer.byteLength(alone));
   return { subject, shared: new SharedValue(release), bytes, followers: new Set(), version: "" };
 }
@@ -155,5 +159,6 @@ function leaveOut(subscription: Subscription): void {
 function take(subscription: Subscription | undefined, item: NewsItem): void {
   if (!subscription) return;
   subscription.version = item.Version;
-  subscription.shared.update(item.Error === undefined ? ok(item.Value) : err("denied", item.Error));
+  if (item.Value !== undefined) subscription.shared.update(ok(item.Value));
+  if (item.Error !== undefined) subscription.shared.update(err("denied", item.Error));
 }

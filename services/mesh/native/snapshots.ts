@@ -8,13 +8,28 @@ import type {
   SidecarDefinition,
 } from "#core/mesh";
 import type { MeshTopic } from "#core/model";
-import type { EntryKind, EntryOf, ServedService, SubjectName } from "#core/native-mesh";
-import type { Certificate, MeshSnapshot, TerminatedService } from "#integrations/envoy";
+import {
+  type EntryKind,
+  type EntryOf,
+  type ExportedTarget,
+  type ServedService,
+  type SubjectName,
+  TRUST_DOMAIN,
+  type TrustedRegion,
+} from "#core/native-mesh";
+import {
+  type Certificate,
+  gatewayDatacenter,
+  type MeshSnapshot,
+  type TerminatedService,
+  throughGateways,
+} from "#integrations/envoy";
 import {
   type Called,
   chainKey,
   type Chains,
   ingressListeners,
+  type ProxyFacts,
   settingsOf,
   snapshotOf,
   withGatewayMode,
@@ -31,6 +46,13 @@ export interface Contents {
   readonly instances: readonly HealthRow[];
   readonly "gateway-services": readonly ServedService[];
   readonly destinations: readonly string[];
+  readonly regions: readonly TrustedRegion[];
+  readonly "exported-services": readonly ExportedTarget[];
+  readonly "exported-subsets": readonly ExportedTarget[];
+  readonly authority: readonly string[];
+  readonly gateways: readonly HealthRow[];
+  readonly endpoints: readonly HealthRow[];
+  readonly health: readonly HealthRow[];
 }
 
 /** Reads the state of the mesh for one proxy. A value is undefined until it has arrived. */
@@ -54,8 +76,7 @@ export function nativeSnapshot(proxy: ProxyDefinition, reader: MeshReader): Mesh
     case "terminating-gateway":
       return terminatingSnapshot(proxy, reader);
     case "mesh-gateway":
-      // Jobs with such a gateway are refused, because the native mesh does not connect regions.
-      return undefined;
+      return meshGatewaySnapshot(proxy, reader);
   }
 }
 
@@ -103,6 +124,21 @@ function terminatingSnapshot(
   };
 }
 
+/** The gateway does not wait for other regions. Their gateways are added when they are known. */
+function meshGatewaySnapshot({ bindAddress, port }: GatewayDefinition, reader: MeshReader): MeshSnapshot | undefined {
+  const regions = readCommon(reader, "regions");
+  const remotes = new Map(regions?.map(({ Name: region }) => [region, gatewaysIn(region, reader) ?? []]));
+  const exported = complete([readCommon(reader, "exported-services"), readCommon(reader, "exported-subsets")]);
+  const services = exported?.flat().map(({ Namespace: namespace, Name: name, Subset: subset }) => {
+    const rows = reader.read({ topic: "endpoints", namespace, name, detail: subset });
+    return rows && { namespace, name, subset, rows };
+  });
+  const known = services && complete(services);
+  if (!regions || !known) return undefined;
+  const place = { datacenter: reader.region, trustDomain: TRUST_DOMAIN, address: bindAddress, port };
+  return { kind: "mesh-gateway", ...place, services: known, remotes };
+}
+
 function terminatedService(row: ServedService, reader: MeshReader): TerminatedService | undefined {
   const {
     Service: { Name: name },
@@ -147,22 +183,35 @@ function chainsOf(called: readonly Called[], reader: MeshReader): Chains | undef
     chain: (key) => byKey.get(key)?.chain,
     instances: (key) => byKey.get(key)?.instances ?? new Map(),
     mirror: () => undefined,
-    gateways: new Map(),
+    gateways: new Map(found.flatMap(([, { gateways }]) => gateways)),
   };
 }
 
 function chainOf({ service, namespace: named, datacenter = "", meshGateway }: Called, reader: MeshReader) {
   const namespace = named ?? reader.namespace;
-  const chain = reader.read({ topic: "chain", namespace, name: service, detail: datacenter });
-  const instancesOf = ({
-    Service: name,
-    Subset: subset,
-    Datacenter: region,
-  }: ChainTarget): readonly HealthRow[] | undefined =>
-    region === reader.region ? reader.read({ topic: "proxies", namespace, name, detail: subset?.Filter ?? "" }) : [];
-  const instances =
-    chain && complete(Object.values(chain.Targets).map((target) => pair(target.ID, instancesOf(target))));
-  return chain && instances && { chain: withGatewayMode(chain, meshGateway), instances: new Map(instances) };
+  const compiled = reader.read({ topic: "chain", namespace, name: service, detail: datacenter });
+  if (!compiled) return undefined;
+  const chain = withGatewayMode(compiled, meshGateway);
+  const targets = Object.values(chain.Targets);
+  const instances = complete(targets.map((target) => pair(target.ID, instancesOf(target, namespace, reader))));
+  const regions = targets
+    .filter((target) => throughGateways(target, reader.region))
+    .map((target) => gatewayDatacenter(target, reader.region));
+  const gateways = complete(regions.map((region) => pair(region, gatewaysIn(region, reader))));
+  return instances && gateways && { chain, instances: new Map(instances), gateways };
+}
+
+/** Another region is asked for a subset by its name, because its gateways select the instances by that name too. */
+function instancesOf(target: ChainTarget, namespace: string, reader: MeshReader): readonly HealthRow[] | undefined {
+  const { Service: name, Datacenter: region, ServiceSubset: subset = "", Subset: definition } = target;
+  if (region === reader.region)
+    return reader.read({ topic: "proxies", namespace, name, detail: definition?.Filter ?? "" });
+  const topic = throughGateways(target, reader.region) ? "health" : "endpoints";
+  return reader.read({ topic, namespace, name, detail: subset, region });
+}
+
+function gatewaysIn(region: string, reader: MeshReader): readonly HealthRow[] | undefined {
+  return readCommon(reader, "gateways", region === reader.region ? "" : region);
 }
 
 function gatewayCommon(reader: MeshReader) {
@@ -177,11 +226,18 @@ function gatewayCommon(reader: MeshReader) {
 }
 
 /**
- * Returns the roots, or undefined while there are none. The first root is created when the first certificate is signed.
+ * Returns the roots of this region and of the others, or undefined while this one has none. Its first root is created
+ * when the first certificate is signed.
  */
-function rootsOf(reader: MeshReader): Roots | undefined {
-  const roots = reader.read(ROOTS);
-  return roots?.Roots.length ? roots : undefined;
+function rootsOf(reader: MeshReader): ProxyFacts["roots"] | undefined {
+  const [own, regions] = [reader.read(ROOTS), readCommon(reader, "regions")];
+  if (!own?.Roots.length || !regions) return undefined;
+  const foreign = regions.flatMap((region) => region.Roots.map((pem) => ({ RootCert: pem })));
+  return { TrustDomain: own.TrustDomain, Roots: [...own.Roots, ...foreign] };
+}
+
+function readCommon<T extends MeshTopic>(reader: MeshReader, topic: T, region = ""): Contents[T] | undefined {
+  return reader.read({ topic, namespace: "", name: "", detail: "", region });
 }
 
 function entryOf<K extends EntryKind>(reader: MeshReader, kind: K, name: string): EntryOf<K> | null | undefined {

@@ -35,7 +35,7 @@ class ProxyWatch implements MeshReader, Disposable {
   #followed = new Map<string, Followed<unknown>>();
   #unread = new Map<string, Followed<unknown>>();
   #state: "idle" | "due" | "disposed" = "idle";
-  #isDegraded = false;
+  #reported: string | undefined;
 
   constructor(mesh: NativeMesh, namespace: string, proxy: ProxyDefinition, observer: SourceObserver) {
     this.namespace = namespace;
@@ -83,9 +83,9 @@ class ProxyWatch implements MeshReader, Disposable {
     for (const followed of this.#unread.values()) followed[Symbol.dispose]();
     this.#unread.clear();
     const [problem] = [...this.#followed.values()].flatMap((followed) => followed.problem() ?? []);
-    if (problem && !this.#isDegraded) this.#observer.degraded(problem);
-    if (!problem && this.#isDegraded) this.#observer.recovered();
-    this.#isDegraded = problem !== undefined;
+    if (problem && problem.message !== this.#reported) this.#observer.degraded(problem);
+    if (!problem && this.#reported !== undefined) this.#observer.recovered();
+    this.#reported = problem?.message;
     if (snapshot) this.#observer.changed(snapshot);
   }
 }

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { MeshSubject } from "#core/model";
-import { NodeRights, readSubject, subjectKey, type SubjectName } from "#core/native-mesh";
-import type { WatchKey } from "#core/store";
+import { isSharedSubject, NodeRights, readSubject, subjectKey, type SubjectName } from "#core/native-mesh";
+import { meshCopyKey, type WatchKey, watchKey } from "#core/store";
 import type { MeshPorts } from "./ports.ts";
 
 /** The size limit of the cache, in characters. Each subject counts as its length plus `OVERHEAD`. */
@@ -13,7 +13,7 @@ const ANSWER_LENGTH = 4 * 1024 * 1024;
 interface Content {
   /** A hash of the content, which stays valid after a change of leader or a restore. */
   readonly version: string;
-  /** The JSON member `Value` or `Error`. */
+  /** The JSON members `Value` and `Error`, or one of them. */
   readonly member: string;
   readonly watch: readonly WatchKey[];
 }
@@ -39,20 +39,33 @@ export class Subjects {
 
   newsFor(nodeId: string, subjects: readonly MeshSubject[]): News {
     const rights = new NodeRights(this.#ports.store(), nodeId);
-    const items: string[] = [];
-    const watch = new Set<WatchKey>();
-    let length = 0;
-    for (const [position, subject] of subjects.entries()) {
-      if (length > ANSWER_LENGTH) break;
-      const content = rights.mayRead(subject)
-        ? this.#contentOf(subject)
-        : failed(`no service of this node uses the namespace ${JSON.stringify(subject.namespace)}`);
-      for (const key of content.watch) watch.add(key);
-      if (content.version === subject.version) continue;
-      items.push(`{"Position":${position},"Version":"${content.version}",${content.member}}`);
-      length += content.member.length;
-    }
-    return { items, watch: [...watch] };
+    return newsAbout(subjects, (subject) => {
+      if (!rights.mayRead(subject))
+        return failed(`no service of this node uses the namespace ${JSON.stringify(subject.namespace)}`);
+      return subject.region ? this.#copyOf(subject) : this.#contentOf(subject);
+    });
+  }
+
+  /** Like `newsFor`, but for the leader of another region. */
+  newsForRegion(subjects: readonly MeshSubject[]): News {
+    return newsAbout(subjects, (subject) =>
+      isSharedSubject(subject)
+        ? this.#contentOf({ ...subject, region: "" })
+        : failed(`region ${this.#ports.region} does not share the topic ${subject.topic}; upgrade its servers`),
+    );
+  }
+
+  /** While the first copy of a subject is on its way, the node is told nothing. */
+  #copyOf(subject: MeshSubject): Content {
+    const followed = this.#ports.follow(subject);
+    const copy = this.#ports.store().mesh.copies.get(subject);
+    const watch = [watchKey.row("mesh_copies", meshCopyKey(subject))];
+    if (copy) return { version: copy.subject.version, member: membersOf(copy.json, copy.problem), watch };
+    if (followed.ok) return { version: subject.version, member: "", watch };
+    // The roots of a region arrive when it joins, which is the moment to ask again.
+    const joining = watchKey.row("mesh_copies", "authority");
+    const { message, hint } = followed.failure;
+    return contentWith(membersOf("[]", [message, hint].filter(Boolean).join("; ")), [...watch, joining]);
   }
 
   #contentOf(subject: SubjectName): Content {
@@ -62,7 +75,7 @@ export class Subjects {
     if (cached) return cached;
     const read = readSubject(store(), subject, region);
     if (!read.ok) return failed(read.failure.message);
-    const content = contentWith(`"Value":${read.value.value}`, read.value.watch);
+    const content = contentWith(membersOf(read.value.value, read.value.problem), read.value.watch);
     this.#remember(key, content);
     return content;
   }
@@ -82,6 +95,25 @@ export class Subjects {
     this.#cache.set(key, { ...content, forget });
     this.#cachedLength += length;
   }
+}
+
+function newsAbout(subjects: readonly MeshSubject[], contentOf: (subject: MeshSubject) => Content): News {
+  const items: string[] = [];
+  const watch = new Set<WatchKey>();
+  let length = 0;
+  for (const [position, subject] of subjects.entries()) {
+    if (length > ANSWER_LENGTH) break;
+    const content = contentOf(subject);
+    for (const key of content.watch) watch.add(key);
+    if (content.version === subject.version) continue;
+    items.push(`{"Position":${position},"Version":${JSON.stringify(content.version)},${content.member}}`);
+    length += content.member.length;
+  }
+  return { items, watch: [...watch] };
+}
+
+function membersOf(json: string, problem: string | undefined): string {
+  return problem ? `"Value":${json},"Error":${JSON.stringify(problem)}` : `"Value":${json}`;
 }
 
 function failed(message: string): Content {
