@@ -53,12 +53,11 @@ export class Connections {
 }
 
 type Grpc = typeof import("@grpc/grpc-js");
-let loadedGrpc: Grpc | undefined;
+const load = createRequire(import.meta.url);
 
 /** The package is loaded on demand, because the client inside a lone server never needs it. */
 function grpc(): Grpc {
-  loadedGrpc ??= createRequire(import.meta.url)("@grpc/grpc-js") as Grpc;
-  return loadedGrpc;
+  return load("@grpc/grpc-js") as Grpc;
 }
 
 function connect(address: string, tls: LinkTls | undefined): Client {
