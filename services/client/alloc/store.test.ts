@@ -61,3 +61,29 @@ test("an allocation that an earlier release stored together with its job can be 
   expect(store.readAll()).toEqual(ok([{ allocation, progress: undefined }]));
   rmSync(folder, { recursive: true });
 });
+
+test("unchanged final progress is not written again, even by the next agent", () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const options = { stateDirectory: folder, timers: new ManualTime(), logger: new MemoryLogger() };
+  const progress = { tasks: {}, beganAtMs: 1, isStopping: false, hasOutrun: false };
+  const inode = (): number => statSync(join(folder, "allocs", "ended.progress.json")).ino;
+  new AllocStore(options).writeProgress("ended", progress, true);
+  const before = inode();
+  new AllocStore(options).writeProgress("ended", progress, true);
+  expect(inode()).toBe(before);
+  rmSync(folder, { recursive: true });
+});
+
+test("a sync that fails or takes too long ends the wait, and is logged once", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const [timers, logger] = [new ManualTime(), new MemoryLogger()];
+  const store = new AllocStore({ stateDirectory: folder, timers, logger });
+  await store.syncProgress(["missing"]);
+  await store.syncProgress(["absent"]);
+  expect(logger.lines).toEqual([expect.stringContaining("ENOENT")]);
+
+  const expired = { after: (_: number, run: () => void) => (run(), { cancel: () => undefined }) };
+  await new AllocStore({ stateDirectory: folder, timers: expired, logger }).syncProgress(["slow"]);
+  expect(logger.lines.at(-1)).toContain("the disk needs more than 5 s");
+  rmSync(folder, { recursive: true });
+});

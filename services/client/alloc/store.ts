@@ -5,6 +5,7 @@ import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
 import { appendChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
+import { ProgressSync } from "./progress-sync.ts";
 
 const ALLOCATION_SUFFIX = ".alloc.json";
 const COPY_SUFFIX = ".copy.json";
@@ -46,8 +47,7 @@ export class AllocStore {
   readonly #afterwards = new Map<string, (() => void)[]>();
   /** The number of changes that may still be appended to the progress file of each allocation. */
   readonly #appendsLeft = new Map<string, number>();
-  /** The allocations whose final progress has already replaced their file. */
-  readonly #ended = new Set<string>();
+  readonly #sync: ProgressSync;
   #retry: TimerHandle | undefined;
   #isClosed = false;
 
@@ -55,6 +55,7 @@ export class AllocStore {
     this.#options = options;
     this.#directory = join(options.stateDirectory, "allocs");
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+    this.#sync = new ProgressSync(this.#directory, options);
     this.#jobs = new JobFiles(options.stateDirectory, options.logger, (path, body) => this.#write(path, body));
   }
 
@@ -72,15 +73,21 @@ export class AllocStore {
   }
 
   /**
-   * Stores the progress of an allocation, usually by appending to its file. The final progress replaces the file
-   * instead: a replacement reaches the disk sooner, so it is more likely to survive a power failure.
+   * Stores the progress of an allocation, usually by appending to its file. Final progress that the file already
+   * contains is not written again, because a power failure during that write could damage the synced file.
    */
   writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
-    const left = isFinal && !this.#ended.has(allocId) ? 0 : (this.#appendsLeft.get(allocId) ?? 0);
-    if (isFinal) this.#ended.add(allocId);
+    if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
+    this.#sync.changed(path);
+    const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
+  }
+
+  /** Resolves when the progress of these allocations would survive a power failure, or the disk has failed to sync it. */
+  syncProgress(allocIds: readonly string[]): Promise<void> {
+    return this.#sync.sync(allocIds.map((allocId) => this.#path(allocId, PROGRESS_SUFFIX)));
   }
 
   /**
@@ -112,7 +119,7 @@ export class AllocStore {
    */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
-    this.#ended.delete(allocId);
+    this.#sync.changed(this.#path(allocId, PROGRESS_SUFFIX));
     for (const suffix of [ALLOCATION_SUFFIX, COPY_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
@@ -202,6 +209,7 @@ export class AllocStore {
   /** Notes that a file no longer has to be written, and runs the callbacks that waited for it. */
   #settle(path: string): void {
     if (!this.#unwritten.delete(path)) return;
+    this.#sync.changed(path);
     const actions = this.#afterwards.get(path) ?? [];
     this.#afterwards.delete(path);
     for (const act of actions) act();
@@ -221,6 +229,11 @@ export class AllocStore {
   #path(allocId: string, suffix: string): string {
     return join(this.#directory, `${allocId}${suffix}`);
   }
+}
+
+function contains(path: string, body: unknown): boolean {
+  const read = readChecked(path, VERSIONS);
+  return read.ok && JSON.stringify(read.value?.body) === JSON.stringify(body);
 }
 
 /**

@@ -272,8 +272,8 @@ export class Allocations {
   }
 
   /**
-   * Stops an allocation whose end the servers know and this node does not. A power failure can undo the stored end
-   * after it was reported, and the tasks would then do their work a second time.
+   * Stops an allocation whose end the servers know and this node does not. This happens after a power failure if the
+   * disk could not sync the end before it was reported. The tasks would otherwise do their work a second time.
    */
   #catchUp(runner: AllocRunner): void {
     if (hasEnded(runner.report.status.status)) return;

@@ -130,11 +130,13 @@ export class ClientNode {
       this.#region.forgottenCount,
     );
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
-    this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal });
+    const store = new AllocStore({ stateDirectory: config.stateDirectory, timers, logger });
+    const syncEnds = (allocIds: readonly string[]): Promise<void> => store.syncProgress(allocIds);
+    this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal, syncEnds });
     this.logs = new NodeLogs({ config, runnerOf: (allocId) => this.allocations.get(allocId), clock, logger });
     this.allocations = new Allocations({
       environment: this.#environment(parts),
-      store: new AllocStore({ stateDirectory: config.stateDirectory, timers, logger }),
+      store,
       region: this.#region,
       report: (report) => this.#reporter.report(report),
       forget: (allocId) => this.#reporter.forget(allocId),

@@ -15,6 +15,8 @@ export interface ReporterOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** Makes the stored end of these allocations durable. It must resolve in limited time, even if the disk fails. */
+  readonly syncEnds?: (allocIds: readonly string[]) => Promise<void>;
 }
 
 /**
@@ -133,6 +135,8 @@ export class StatusReporter {
     const onConfirmed = this.#onConfirmed;
     const batch = [...this.#waiting.values()].slice(0, this.#batchMax);
     for (const update of batch) this.#waiting.delete(update.id);
+    const ends = batch.filter(({ clientStatus }) => hasEnded(clientStatus)).map(({ id }) => id);
+    if (ends.length > 0 && this.#options.syncEnds) await this.#options.syncEnds(ends);
     const sent = await this.#options.link.updateAllocations(batch, this.#options.signal);
     if (!sent.ok && !this.#isFailing)
       this.#options.logger.log(
@@ -151,7 +155,7 @@ export class StatusReporter {
       return true;
     }
     this.#batchMax = BATCH_MAX;
-    for (const { id, clientStatus } of batch) if (hasEnded(clientStatus) && this.#told.has(id)) this.#toldEnds.add(id);
+    for (const id of ends) if (this.#told.has(id)) this.#toldEnds.add(id);
     if (onConfirmed && onConfirmed === this.#onConfirmed && this.#waiting.size === 0) {
       this.#onConfirmed = undefined;
       onConfirmed();

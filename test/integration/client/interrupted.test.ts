@@ -1,7 +1,8 @@
 /** These tests simulate an agent that was killed between two writes, by putting its files into that state. */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, fsyncSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { type FileHandle, open as openFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Allocation } from "#core/model";
 import { type ClientConfig, ClientNode } from "#client/node";
 import { identify } from "#client/process";
@@ -51,6 +52,24 @@ async function runProbe(): Promise<void> {
   servers.place(probe);
   await reached(probe, "complete");
 }
+
+test("the end of an allocation is synced, file and folder, before it is reported", async () => {
+  await using handle = await openFile(config.stateDirectory);
+  const synced: number[] = [];
+  const spy = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, "sync");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: FileHandle) {
+    fsyncSync(this.fd);
+    synced.push((await this.stat()).ino);
+  });
+  let syncedAtReport: number[] = [];
+  servers.onUpdate = () => void (syncedAtReport = [...synced]);
+  const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", "true")]));
+  servers.place(allocation);
+  await reached(allocation, "complete");
+  const progress = stateFile(allocation, "progress");
+  expect(syncedAtReport.slice(-2)).toEqual([statSync(progress).ino, statSync(dirname(progress)).ino]);
+});
 
 test("a finished allocation with a damaged state does not run again", async () => {
   const output = join(dirname(config.stateDirectory), "runs");
