@@ -258,6 +258,8 @@ const HEAD = 63;
 const FULL_ALLOCATIONS = 64;
 const ALLOCATIONS = 145;
 const INDEXES = 65;
+/** The prefix of removed nodes among the indexes. Older versions ignore unknown names, but refuse unknown sections. */
+const REMOVED_NODE = "removed_node/";
 const RESTORATION = 66;
 const RESTORE_PART = 67;
 const END = 0;
@@ -331,8 +333,9 @@ function head({ lastIndex, regionId }: FrozenStore): Uint8Array {
 
 function indexes(store: FrozenStore): Uint8Array {
   const writer = new ByteWriter();
-  for (const [table, index] of store.tableIndexes) {
-    writer.text(table);
+  const removals = store.nodeRemovals.map(([nodeId, index]) => [REMOVED_NODE + nodeId, index] as const);
+  for (const [name, index] of [...store.tableIndexes, ...removals]) {
+    writer.text(name);
     writer.uint(index);
   }
   return writer.finish();
@@ -461,6 +464,10 @@ function restoreRows(store: Store, number: number, reader: ByteReader, jobs: Job
 
 function restoreIndexes(store: Store, reader: ByteReader): RowsRead {
   let count = 0;
-  for (; !reader.isDone; count++) store.restoreTableIndex(reader.text() as TableName, reader.uint());
+  for (; !reader.isDone; count++) {
+    const [name, index] = [reader.text(), reader.uint()];
+    if (name.startsWith(REMOVED_NODE)) store.nodeRemovals.note(name.slice(REMOVED_NODE.length), index);
+    else store.restoreTableIndex(name as TableName, index);
+  }
   return ["Index", count];
 }

@@ -147,7 +147,7 @@ const allocationPushFields = {
   regionId: text(7),
   /** The index of the latest restore of a snapshot, or 0 if there was none. It is set only if `isFull` is true. */
   restoreIndex: int(8, { nullable: true }),
-  /** The index at which the region last removed any node, or 0. It is set only if `isFull` is true. */
+  /** The index at which the region last removed this node, or 0. It is set only if `isFull` is true. */
   nodeRemovalIndex: int(160, { nullable: true }),
   /** The `traceparent` of each traced evaluation whose allocations are in the batch, by the id of the evaluation. */
   traceParents: map(140, text),

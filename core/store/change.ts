@@ -10,8 +10,6 @@ export const tableNames = [
   "job_submissions",
   "evals",
   "deployments",
-  // This table has no rows. Its index is that of the latest removal of a node.
-  "node_removals",
   "node_pools",
   "namespaces",
   "quota_spec",

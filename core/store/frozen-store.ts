@@ -58,6 +58,7 @@ export interface FrozenStore extends Disposable {
   readonly lastIndex: number;
   readonly regionId: string;
   readonly tableIndexes: readonly (readonly [TableName, number])[];
+  readonly nodeRemovals: Store["nodeRemovals"]["all"];
   readonly nodes: readonly Node[];
   readonly nodeTable: Pick<NodeTable, "idAt">;
   readonly jobs: RowTable<Job>;
@@ -98,6 +99,7 @@ export function freeze(store: Store): FrozenStore {
     lastIndex: store.lastIndex,
     regionId: store.regionId,
     tableIndexes: store.tableIndexes(),
+    nodeRemovals: store.nodeRemovals.all,
     nodes: [...store.nodes.values()],
     nodeTable: store.nodes,
     jobs: store.jobs.clone(),

@@ -27,6 +27,7 @@ import { JobIndexes, type JobScalingPolicy } from "./job-indexes.ts";
 import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
+import { NodeRemovals } from "./node-removals.ts";
 import { Readers } from "./readers.ts";
 import { QuotaTable } from "./quota-table.ts";
 import { noRestoration } from "./restoration.ts";
@@ -88,6 +89,7 @@ export class Store {
   readonly #indexes = new Map<TableName, number>();
   readonly autopilot = new SingleRow<AutopilotConfiguration>("autopilot_config", (change) => this.#note(change));
   readonly #scheduling = new SingleRow<SchedulerConfiguration>("scheduler_config", (change) => this.#note(change));
+  readonly nodeRemovals = new NodeRemovals();
   restoration = noRestoration;
   #regionId = "";
   #rowChanges: RowChange[] = [];
@@ -398,7 +400,7 @@ export class Store {
 
   deleteNode(id: string): void {
     this.nodes.delete(id);
-    this.#indexes.set("node_removals", this.#index);
+    this.nodeRemovals.note(id, this.#index);
     this.#note({ table: "nodes", id, namespace: "", kind: "delete" });
   }
 

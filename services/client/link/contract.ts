@@ -61,7 +61,7 @@ export interface AllocationBatch {
    * it.
    */
   readonly restoreIndex?: number | undefined;
-  /** The index at which the region last removed any node, or 0. It is left out in the same cases as `restoreIndex`. */
+  /** The index at which the region last removed this node, or 0. It is left out in the same cases as `restoreIndex`. */
   readonly nodeRemovalIndex?: number | undefined;
   /** The `traceparent` of each traced evaluation, by its id. */
   readonly traceParents?: Readonly<Record<string, string>> | undefined;

@@ -93,7 +93,7 @@ export class RegionMemory {
 
   /**
    * Whether a region that does not know this node may have removed it on purpose. That requires the same region ID and
-   * restore index as this node saw last, and a node removal after `seenIndex`. For servers that do not report removals,
+   * restore index as this node saw last, and its removal after `seenIndex`. For servers that do not report removals,
    * the current index is compared instead. That is weaker evidence, because servers that run on an old copy of their
    * data soon pass `seenIndex` too. Returns false for servers that do not report a restore index.
    */

@@ -140,7 +140,7 @@ export class Pushes {
     const jobs = new Map<Job, Job>();
     const changed = store.allocations.ofNode(store.nodes.slotOf(nodeId)).map((slot) => pushed(store, slot, jobs));
     const { lastIndex: index, regionId, restoration } = store;
-    const nodeRemovalIndex = store.tableIndex("node_removals");
+    const nodeRemovalIndex = store.nodeRemovals.indexOf(nodeId);
     return { index, isFull: true, regionId, restoreIndex: restoration.index, nodeRemovalIndex, changed, removed: [] };
   }
 }
