@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { err, type Logger, ok, type Result } from "#core/base";
+import { err, failureOf, type Logger, ok, type Result } from "#core/base";
 import { type Allocation, type ClientStatus, hasEnded, isBatchJob, type TaskGroup } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
@@ -227,18 +227,18 @@ export class Allocations {
     if (runner === undefined || !runner.isDone || !this.#isRemovable(allocId)) return false;
     this.#destroying.add(allocId);
     const undone = await runner.undoHooks();
-    if (!undone.ok) {
-      this.#logger.log("warn", `the files of ${allocId} are kept for now, because ${undone.failure.message}`);
-      this.#destroying.delete(allocId);
-      return false;
-    }
+    if (!undone.ok) return this.#keep(allocId, undone.failure.message);
     runner.detach();
     await this.#options.keepLogs(allocId);
     await this.#removeFiles(allocId);
     // A batch that arrived before the servers knew of the end may still list the allocation as running. Wait until it
     // has been applied, because it would start the allocation again once the runner is gone.
     await this.#applied;
-    this.#options.store.remove(allocId);
+    try {
+      this.#options.store.remove(allocId);
+    } catch (error) {
+      return this.#keep(allocId, `its state cannot be removed: ${failureOf(error).message}`);
+    }
     this.#runners.delete(allocId);
     this.#ended.delete(allocId);
     this.#unwanted.delete(allocId);
@@ -246,6 +246,13 @@ export class Allocations {
     this.#options.region.removed(allocId);
     this.#options.forget(allocId);
     return true;
+  }
+
+  /** Gives up the removal of an allocation. A later garbage collection tries again. */
+  #keep(allocId: string, reason: string): false {
+    this.#logger.log("warn", `the files of ${allocId} are kept for now, because ${reason}`);
+    this.#destroying.delete(allocId);
+    return false;
   }
 
   #take(allocation: Allocation, traceParent: string | undefined): void {

@@ -20,3 +20,16 @@ test("the collector does not spin on allocations that are already being removed"
   });
   expect(await garbage.collect()).toBe(0);
 });
+
+test("a missing folder of allocations is logged and does not end the agent", async () => {
+  const logger = new MemoryLogger();
+  const garbage = new GarbageCollector({
+    config: defaultGarbage,
+    allocations: { size: 0, endedIds: [] } as unknown as Allocations,
+    allocDirectory: "/no/such/folder",
+    timers: new ManualTime(),
+    logger,
+  });
+  expect(await garbage.collect()).toBe(0);
+  expect(logger.lines).toEqual([expect.stringContaining("cannot measure the disk")]);
+});

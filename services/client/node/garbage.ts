@@ -1,4 +1,4 @@
-import type { Logger, TimerHandle, Timers } from "#core/base";
+import { failureOf, type Logger, type TimerHandle, type Timers } from "#core/base";
 import { diskSpace } from "#client/fingerprint";
 import type { Allocations } from "./allocations.ts";
 import type { GarbageConfig } from "./config.ts";
@@ -76,6 +76,18 @@ export class GarbageCollector {
     const { config, allocations, allocDirectory } = this.#options;
     if (allocations.size > config.maxAllocs)
       return `${allocations.size} allocations, gc_max_allocs is ${config.maxAllocs}`;
+    try {
+      return this.#diskReason();
+    } catch (error) {
+      this.#options.logger.log("warn", `cannot measure the disk of allocations: ${failureOf(error).message}`, {
+        hint: `check that ${allocDirectory} exists; until then, only gc_max_allocs limits finished allocations`,
+      });
+      return undefined;
+    }
+  }
+
+  #diskReason(): string | undefined {
+    const { config, allocDirectory } = this.#options;
     const disk = diskSpace(allocDirectory);
     if (disk.usedPercent > config.diskUsagePercent) return `the disk is ${Math.round(disk.usedPercent)} % full`;
     if (disk.inodesUsedPercent > config.inodeUsagePercent)

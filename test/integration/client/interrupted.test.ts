@@ -1,5 +1,5 @@
 /** These tests simulate an agent that was killed between two writes, by putting its files into that state. */
-import { existsSync, fsyncSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, fsyncSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { type FileHandle, open as openFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -147,4 +147,15 @@ test("a task keeps running if the stored allocation is damaged", async () => {
   client = await open();
   await runProbe();
   expect(identify(pid)?.pid).toBe(pid);
+});
+
+test("an allocation whose state cannot be removed is collected later", async () => {
+  await runProbe();
+  await eventually("it can be collected", () => client.allocations.endedIds.length === 1);
+  const copy = join(config.stateDirectory, "allocs", `${newId(999)}.copy.json`);
+  rmSync(copy);
+  mkdirSync(copy);
+  expect(await client.garbage.collectAll()).toBe(0);
+  rmSync(copy, { recursive: true });
+  expect(await client.garbage.collectAll()).toBe(1);
 });
