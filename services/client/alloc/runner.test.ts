@@ -141,3 +141,16 @@ test("a task with a schedule starts and stops at the scheduled times", async () 
   for (let minute = 0; minute < 5; minute++) await time.pass(60_000);
   expect(calls.slice(0, 2)).toEqual(["start at minute 2", "SIGINT at minute 4"]);
 });
+
+test("SIGKILL is repeated until it is delivered", async () => {
+  const time = new ManualTime();
+  let kills = 0;
+  const start: Driver["start"] = () => Promise.resolve({ ok: true, pid: 1 });
+  const signal: Driver["signal"] = (_, name) =>
+    Promise.resolve(name === "SIGKILL" && ++kills < 3 ? err("timeout", "no answer") : ok(undefined));
+  const runner = runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", start, signal }, time);
+  await time.pass(1_000);
+  runner.stop(true);
+  for (let second = 0; second < 20; second++) await time.pass(1_000);
+  expect(kills).toBe(3);
+});

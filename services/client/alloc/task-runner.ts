@@ -21,6 +21,7 @@ import type { AllocStore } from "./store.ts";
 const TASK_IS_OVER = new DOMException("The task is ending", "AbortError");
 
 const RECOVER_EVERY_MS = 1_000;
+const KILL_EVERY_MS = 1_000;
 const NO_ROOM = { message: "the disk of the node has no room to record that the task runs", recoverable: true };
 
 /** The parts of an allocation's runner that its tasks use. */
@@ -239,10 +240,17 @@ export class TaskRunner implements TaskControl {
     }
   }
 
-  async #signal(run: number, signal: string): Promise<void> {
+  /** Sends a signal. SIGKILL is repeated until it is delivered, because nothing else would end the task. */
+  async #signal(run: number, signal: string, isRepeated = false): Promise<void> {
+    const { logger, timers } = this.#host;
     const sent = await this.driver.signal(this.runId(run), signal);
     if (sent.ok || sent.failure.code === "not_found") return;
-    this.#host.logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);
+    if (!isRepeated)
+      logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);
+    if (signal !== "SIGKILL" || this.#machine.liveRun !== run) return;
+    timers.arm(`${this.name}/kill-again`, KILL_EVERY_MS, () => {
+      if (this.#machine.liveRun === run) void this.#signal(run, signal, true);
+    });
   }
 
   async #recover(run: number, isRepeated: boolean): Promise<void> {
