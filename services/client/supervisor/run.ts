@@ -113,15 +113,18 @@ export class Run {
   static recover(runs: string, runId: string, watcher: RunWatcher, mover: Mover | undefined): Result<Run> {
     const places = runPlaces(runs, runId);
     const read = readChecked(places.record, RECORD_VERSIONS);
-    if (!read.ok) return read;
+    if (!read.ok)
+      return read.failure.code === "corrupt" ? ok(new Run(places, lostRecord(runId), watcher, mover)) : read;
     if (read.value === undefined) return err("not_found", `no record of run ${runId}`);
     const run = new Run(places, read.value.body as RunRecord, watcher, mover);
+    // After a reboot, the shell's file proves nothing, because a power failure may have emptied it.
+    if (run.#record.boot !== bootId()) return ok(run);
     if (readNumber(places.shell) === undefined) {
       // The last supervisor died before it started the shell. The agent will request the run again.
       run.forget();
       return err("cancelled", `run ${runId} was never started`);
     }
-    if (run.#record.boot === bootId()) run.#takeOver();
+    run.#takeOver();
     return ok(run);
   }
 
@@ -345,6 +348,11 @@ export class Run {
 /** Explains a failed spawn. The system reports a missing working directory as if the shell did not exist. */
 function explainSpawn(cwd: string, failure: Error): string {
   return existsSync(cwd) ? `cannot start a shell in ${cwd}: ${failure.message}` : `the folder ${cwd} does not exist`;
+}
+
+/** Replaces a damaged record. Only a power failure damages one, so the run belongs to an earlier boot. */
+function lostRecord(runId: string): RunRecord {
+  return { runId, boot: "earlier", shell: null, stdout: null, stderr: null, sentSignals: [] };
 }
 
 function unknownExit(boot: string): RunExit {
