@@ -105,8 +105,11 @@ export class Allocations {
         ended.push(allocation.id);
         continue;
       }
-      const runner = this.#create(allocation, progress);
-      if (runner === undefined) continue;
+      const created = this.#create(allocation, progress);
+      // Without its runner, the tasks of the allocation would be killed as orphans.
+      if (!created.ok && created.failure.code === "io") return created;
+      if (!created.ok) continue;
+      const runner = created.value;
       // A finished allocation is reported again, because the last agent may have died between recording and reporting
       // its end.
       if (runner.isDone) this.#changed(runner.report);
@@ -261,10 +264,10 @@ export class Allocations {
     if (hasEnded(allocation.clientStatus)) return;
     if (this.#isStopping) return;
     const created = this.#create(allocation);
-    if (created === undefined) return;
+    if (!created.ok) return;
     this.#options.environment.observer?.received(allocation, traceParent);
     this.#options.store.writeAllocation(allocation);
-    this.#begin(created);
+    this.#begin(created.value);
   }
 
   #update(runner: AllocRunner, sent: Allocation): void {
@@ -358,7 +361,7 @@ export class Allocations {
     if (this.#unwanted.has(id)) queueMicrotask(() => void this.destroy(id));
   }
 
-  #create(allocation: Allocation, progress?: Parameters<typeof AllocRunner.create>[4]): AllocRunner | undefined {
+  #create(allocation: Allocation, progress?: Parameters<typeof AllocRunner.create>[4]): Result<AllocRunner> {
     const { environment, store } = this.#options;
     const created = AllocRunner.create(
       allocation,
@@ -367,12 +370,9 @@ export class Allocations {
       { changed: (report) => this.#changed(report) },
       progress,
     );
-    if (!created.ok) {
-      this.#logger.log("error", `cannot run allocation: ${created.failure.message}`);
-      return undefined;
-    }
-    this.#runners.set(allocation.id, created.value);
-    return created.value;
+    if (created.ok) this.#runners.set(allocation.id, created.value);
+    else this.#logger.log("error", `cannot run allocation: ${created.failure.message}`);
+    return created;
   }
 
   #changed(report: AllocReport): void {

@@ -1,8 +1,18 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { appendChecked, readChecked, writeChecked } from "#client/state";
+import { appendChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
+import { MemoryLogger } from "#test/clients";
 
 let folder: string;
 let path: string;
@@ -62,4 +72,11 @@ test("an appended body counts only when it is complete, and damage to it is dete
   }
   writeFileSync(path, whole.replace("new", "now"));
   expect(readChecked(path, versions)).toMatchObject({ failure: { code: "corrupt" } });
+});
+
+test("a file that cannot be read is not set aside", () => {
+  // A link to itself makes the read fail for every user, including root.
+  symlinkSync(path, path);
+  expect(readOrSetAside(path, versions, new MemoryLogger())).toMatchObject({ failure: { code: "io" } });
+  expect(readdirSync(folder)).toEqual(["file.json"]);
 });

@@ -64,8 +64,12 @@ export function readChecked(
   try {
     content = readFileSync(path, "utf8");
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return ok(undefined);
-    return err("io", `cannot read ${path}: ${(cause as Error).message}`, { cause: cause as Error });
+    const { code, message } = cause as NodeJS.ErrnoException;
+    if (code === "ENOENT") return ok(undefined);
+    return err(code === "EISDIR" ? "corrupt" : "io", `cannot read ${path}: ${message}`, {
+      cause: cause as Error,
+      hint: "remove the cause and try again; if the file is lost for good, move it away",
+    });
   }
   return parse(path, content, versions);
 }
@@ -73,12 +77,12 @@ export function readChecked(
 /**
  * Reads a state file that is not essential. A damaged file is renamed to `….unreadable`, logged, and treated as
  * missing. A file of an unsupported version causes a failure and stays in place, because the operator may go back to
- * the release that wrote it.
+ * the release that wrote it. So does a file that cannot be read at the moment, because its content may be intact.
  */
 export function readOrSetAside(path: string, versions: Versions, logger: Logger): Result<unknown> {
   const read = readChecked(path, versions);
   if (read.ok) return ok(read.value?.body);
-  if (read.failure.code === "conflict") return read;
+  if (read.failure.code !== "corrupt") return read;
   const aside = `${path}.unreadable`;
   logger.log("error", `${read.failure.message}; the agent continues without it`, { "set aside as": aside });
   renameSync(path, aside);
