@@ -63,6 +63,8 @@ export async function stopTasks(options: StopOptions, maxKillTimeoutMs: number):
   const refused = refuseForeign(stateDirectory);
   if (refused) return refused;
   const lock = lockDirectory(stateDirectory);
+  if (!lock.ok && lock.failure.code === "conflict")
+    return err("conflict", lock.failure.message, { hint: "stop that agent first, and then run this command again" });
   if (!lock.ok) return lock;
   using _ = lock.value;
   const stored = prepareAllocations(options);
