@@ -63,6 +63,12 @@ describe("the explanation of a job that needs no node", () => {
     ]);
   });
 
+  test("says that allocations of a stopped job have not ended", () => {
+    const { store } = running(2);
+    store.putJob({ ...(store.job("default", "web") as Job), stop: true });
+    expect(explain(store, START_MS).summary).toBe("The job is stopped, but 2 allocations have not ended yet.");
+  });
+
   test("says that the job waits for its schedule", () => {
     const periodic = empty(PeriodicConfig, { enabled: true, spec: "0 0 * * *", specType: "cron" });
     const { summary, waits } = askStored({ type: "batch", periodic });

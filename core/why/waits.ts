@@ -1,5 +1,5 @@
 import { shortId } from "#core/base";
-import { isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
+import { hasEnded, isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
 import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
@@ -18,10 +18,7 @@ const WAITS_MAX = 50;
 export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | undefined {
   const awaitedTurn = job.stop || store.rollouts.isHeld(job) ? rolloutWaitOf(store, job) : undefined;
   if (awaitedTurn) return awaitedTurn;
-  if (job.stop) {
-    const remedy = `Start it again with ${jobCommand("job start", job)}.`;
-    return empty(JobWait, { kind: "stopped", message: "The job is stopped.", remedy });
-  }
+  if (job.stop) return stoppedWait(store, job);
   if (isParameterized(job)) {
     const message = "The job is parameterized, so it runs only when somebody dispatches it.";
     return empty(JobWait, {
@@ -45,6 +42,17 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
     untilMs === null ? "The schedule of the job has no further launch." : "The job waits for its schedule.";
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
   return empty(JobWait, { kind: "periodic", message, remedy, untilMs });
+}
+
+function stoppedWait({ allocations }: Store, job: Job): JobWait {
+  const left = allocations.ofJob(job.namespace, job.id).filter((slot) => !hasEnded(allocations.clientAt(slot))).length;
+  if (left === 0) {
+    const remedy = `Start it again with ${jobCommand("job start", job)}.`;
+    return empty(JobWait, { kind: "stopped", message: "The job is stopped.", remedy });
+  }
+  const message = `The job is stopped, but ${allocationsText(left)} ${left === 1 ? "has" : "have"} not ended yet.`;
+  const remedy = `Tasks get their \`shutdown_delay\` and \`kill_timeout\`, and their node must be reachable. Watch them with ${jobCommand("job status", job)}.`;
+  return empty(JobWait, { kind: "stopped", message, remedy });
 }
 
 function regionWaits({ store, job }: Situation): JobWait[] {

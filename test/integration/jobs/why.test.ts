@@ -96,9 +96,11 @@ test("a plan, an evaluation, a deployment and a stopped allocation show the same
 test("`job why` says which command starts a stopped job, and refuses an unknown group", async () => {
   await cli("job", "run", "-detach", writeJob("done", 10));
   await cli("job", "stop", "done");
-  expect(await cli("job", "why", "done")).toMatchObject({
-    out: "The job is stopped.\n  Start it again with `drover job start done`.\n",
-  });
+  await expect
+    .poll(() => cli("job", "why", "done"), { timeout: 20_000 })
+    .toMatchObject({
+      out: "The job is stopped.\n  Start it again with `drover job start done`.\n",
+    });
   const refused = await cli("job", "why", "done", "nothing");
   expect(refused).toMatchObject({ code: 1 });
   expect(refused.out).toContain('"nothing" is neither a task group of the job nor the id of a node');
