@@ -14,6 +14,7 @@ it.each<[string, AgentSettings]>([
   ["server.job_default_priority", { server: { job_default_priority: 101 } }],
   ["client.min_dynamic_port", { client: { min_dynamic_port: 40_000 } }],
   ["client.min_dynamic_port", { client: { max_dynamic_port: 19_999 } }],
+  ["client.servers", { client: { servers: ["http://10.0.0.1:4646"] } }],
   ["tls.ca_file", { tls: { http: true } }],
   ["tls.cert_file", { tls: { rpc: true, ca_file: "ca.pem" } }],
   ["tls.rpc_upgrade_mode", { tls: { ...tls, rpc_upgrade_mode: true } }],

@@ -179,6 +179,15 @@ function serversOf({ client }: AgentSettings): Pick<AgentOptions, "serverAddress
   return { serverAddresses, serverSearches: named.filter(isAutoJoin) };
 }
 
+function refuseServerUrl({ client }: AgentSettings): Result<never> | undefined {
+  const url = client?.servers?.find((address) => /^https?:\/\//i.test(address));
+  if (url === undefined) return undefined;
+  return err("invalid", `client.servers contains the URL ${url}`, {
+    field: "client.servers",
+    hint: `name each server as HOST:PORT with its RPC port, ${DEFAULT_PORTS.rpc} by default`,
+  });
+}
+
 export function withRpcPort(address: string): string {
   if (isIPv6(address)) return `[${address}]:${DEFAULT_PORTS.rpc}`;
   return /:\d+$/.test(address) ? address : `${address}:${DEFAULT_PORTS.rpc}`;
@@ -245,6 +254,7 @@ function check(options: AgentOptions): Result<AgentOptions> {
     });
   return (
     (clientEnabled ? refuseDynamicPorts(settings) : undefined) ??
+    refuseServerUrl(settings) ??
     refuseAutoJoin(settings) ??
     refuseTlsSettings(settings, serverEnabled) ??
     refuseConsulSettings(settings) ??

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { HttpTransport } from "./http-transport.ts";
@@ -62,4 +63,13 @@ test.each(["secret\r", "“secret”"])("the token %j is refused before it is se
   const sender = new HttpTransport({ address: "http://127.0.0.1:1", token });
   for (const answer of [await sender.send({ method: "GET", path: "/" }), await sender.openSocket("/")])
     expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("Secret ID") as string } });
+});
+
+test("calling the RPC port gives a hint to use the HTTP port", async () => {
+  const rpc = createHttp2Server().listen(0, "127.0.0.1");
+  await once(rpc, "listening");
+  const address = `http://127.0.0.1:${(rpc.address() as AddressInfo).port}`;
+  const answer = await new HttpTransport({ address, token: "" }).send({ method: "GET", path: "/v1/jobs" });
+  rpc.close();
+  expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("may be the RPC port") as string } });
 });

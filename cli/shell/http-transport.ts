@@ -185,6 +185,8 @@ function hintFor(error: Error, address: string): string | undefined {
   // OpenSSL reports an answer in plain HTTP as a TLS record of an unknown version.
   if (code === "EPROTO" && error.message.includes("wrong version number"))
     return `the agent does not use TLS: try ${address.replace(/^https/i, "http")}`;
+  if (code === "HPE_INVALID_CONSTANT")
+    return "this port does not speak HTTP and may be the RPC port; -address needs the HTTP port, 4646 by default";
   if (error instanceof SilentAgent)
     return "the agent may be stopped or overloaded: look at its log, or name another one with -address";
   return tlsHint(error, address);

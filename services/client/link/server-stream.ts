@@ -8,6 +8,7 @@ import { type ByteStream, reasonOf } from "./connection.ts";
 const CALL_TIMEOUT_MS = 10_000;
 /** The maximum number of calls that may wait for an answer. */
 const CALLS_MAX = 64;
+const WRONG_PORT = { hint: "this may be the HTTP port; client.servers needs the RPC port, 4647 by default" };
 
 /** Called for messages that are not answers, and at the end of the stream. */
 export interface ServerStreamHooks {
@@ -88,7 +89,11 @@ export class ServerStream {
   #end(reason: string): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    const lost = failure("unavailable", `server ${this.#address}: ${reason}`);
+    const lost = failure(
+      "unavailable",
+      `server ${this.#address}: ${reason}`,
+      /protocol error/i.test(reason) ? WRONG_PORT : {},
+    );
     for (const settle of this.#waiting.values()) settle({ ok: false, failure: lost });
     this.#stream.cancel();
     this.#hooks.ended(lost);
