@@ -8,9 +8,8 @@ const server = createServer((received, response) => response.end(JSON.stringify(
 let agent: ClientHttp;
 let port: number;
 
-beforeAll(async () => {
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  agent = new ClientHttp({
+function createAgent(): ClientHttp {
+  return new ClientHttp({
     aclEnabled: false,
     region: "global",
     self: () => "{}",
@@ -25,6 +24,11 @@ beforeAll(async () => {
     hostNames: { own: [], allowed: [] },
     connectionsPerAddress: 0,
   });
+}
+
+beforeAll(async () => {
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  agent = createAgent();
   const listening = await agent.listen("127.0.0.1", 0);
   port = listening.ok ? listening.value : 0;
 });
@@ -58,4 +62,9 @@ describe("a request that an agent forwards to a server", () => {
     const names = await forwardedNames("Trailer: x", "TE: trailers", "Keep-Alive: timeout=5", "Upgrade: h2c");
     expect(names.toSorted()).toEqual(["connection", "host"]);
   });
+});
+
+it("names bind_addr if the machine does not have the address", async () => {
+  const listening = await createAgent().listen("192.0.2.1", 0);
+  expect(listening).toMatchObject({ failure: { hint: expect.stringContaining("bind_addr") as string } });
 });

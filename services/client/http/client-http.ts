@@ -65,8 +65,10 @@ export class ClientHttp {
     return new Promise((resolve) => {
       this.#server.once("error", (error: NodeJS.ErrnoException) => {
         const isTaken = error.code === "EADDRINUSE";
-        const hint = isTaken ? "another process holds the port; choose one with -http-port or ports.http" : undefined;
-        resolve(err("io", `HTTP address ${host}:${port}: ${error.message}`, { cause: error, ...(hint && { hint }) }));
+        const hint = isTaken
+          ? "another process holds the port; choose one with -http-port or ports.http"
+          : "check bind_addr and the addresses block in the configuration";
+        resolve(err("io", `HTTP address ${host}:${port}: ${error.message}`, { cause: error, hint }));
       });
       this.#server.listen({ host, port }, () => {
         const bound = this.#server.address();
