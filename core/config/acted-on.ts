@@ -1,3 +1,4 @@
+import { nearest } from "#core/base";
 import type { SetKey } from "./read.ts";
 
 /** Lists the keys that have an effect in this version. The agent warns about all others when it starts. */
@@ -309,5 +310,22 @@ export function inertKeys(keys: readonly SetKey[]): string[] {
   // An entry of `actedOn` without a label, such as `keyring`, covers all blocks of that type, whatever their labels.
   const inert = keys.filter(({ path }) => !actedOn.has(path) && !actedOn.has(path.replace(/ ".*/, "")));
   const seen = new Map(inert.map((key) => [key.path, key]));
-  return [...seen.values()].map(({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version`);
+  return [...seen.values()].map(
+    ({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version${pluginSuggestion(path)}`,
+  );
+}
+
+function pluginSuggestion(path: string): string {
+  const name = pluginIn(path);
+  const meant =
+    name &&
+    nearest(
+      name,
+      [...actedOn].flatMap((known) => pluginIn(known) ?? []),
+    );
+  return meant ? `; did you mean "${meant}"?` : "";
+}
+
+function pluginIn(path: string): string | undefined {
+  return /^plugin "(.*)"$/.exec(path)?.[1];
 }

@@ -97,3 +97,9 @@ test.each(["options =", "options"])("fingerprinter lists in `%s { … }` are rep
     'agent.hcl:2: client.options["fingerprint.denylist"] has no effect in this version',
   ]);
 });
+
+test("a misspelt plugin is reported with the name that was probably meant", () => {
+  expect(inertKeys(read('plugin "raw-exec" {}\n').keys)).toEqual([
+    'agent.hcl:1: plugin "raw-exec" has no effect in this version; did you mean "raw_exec"?',
+  ]);
+});
