@@ -1,4 +1,5 @@
 import type { Job, Task, TaskGroup, WorkloadIdentity } from "#core/model";
+import { portWarnings } from "./port-warnings.ts";
 import { grouped, listed, type Problems, quoted, when } from "./problems.ts";
 
 /** Lists what is accepted but probably not intended. */
@@ -19,6 +20,7 @@ export function jobWarnings(job: Job): Problems {
       ],
     ),
     ...groups.flatMap(shutdownDelayWarnings),
+    ...groups.flatMap(portWarnings),
   ];
 }
 
