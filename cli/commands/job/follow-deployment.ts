@@ -28,6 +28,7 @@ export async function followDeployment(
   io.out(`==> ${timestamp(context.nowMs())}: ${title}\n`);
   let unhealthy = 0;
   let changedAtMs = context.nowMs();
+  let retryCheckAtMs = Infinity;
   for (let shown = ""; ; await context.sleep(pollMs)) {
     if (context.signal.aborted) return interrupted(context);
     const read = await untilAnswered(context, () => api.read("deployment.read", Deployment, { params: { id } }));
@@ -38,6 +39,7 @@ export async function followDeployment(
     if (text !== shown) {
       io.out(`\n${timestamp(context.nowMs())}\n${text}\n`);
       changedAtMs = context.nowMs();
+      retryCheckAtMs = Infinity;
     }
     shown = text;
     if (!isDeploymentActive(read.value)) return finish(context, read.value, verbose);
@@ -48,8 +50,11 @@ export async function followDeployment(
     if (context.nowMs() - changedAtMs >= QUIET_MS) {
       changedAtMs = Infinity;
       await explainWaiting(context, read.value);
-      await explainRetries(context, id, verbose);
+      retryCheckAtMs = 0;
     }
+    // A task may crash for the first time long after the rollout has become quiet.
+    if (context.nowMs() >= retryCheckAtMs)
+      retryCheckAtMs = (await explainRetries(context, id, verbose)) ? Infinity : context.nowMs() + QUIET_MS;
     if (context.program !== product.compatibleName && awaitsPromotion(read.value)) {
       io.out(
         `\nThe canaries are healthy. \`${context.program} job promote ${read.value.jobId}\` continues the rollout.\n`,
@@ -120,15 +125,19 @@ async function explain({ api, io, program }: Context, id: string, verbose: boole
   if (last !== undefined) io.err(`${last.reason}\n${last.hint === undefined ? "" : `hint: ${last.hint}\n`}`);
 }
 
-/** Prints why a task waits for its next attempt. Its allocation only becomes unhealthy after the last one. */
-async function explainRetries(context: Context, id: string, verbose: boolean): Promise<void> {
+/**
+ * Prints why a task waits for its next attempt, and returns whether it has printed anything. The task's allocation only
+ * becomes unhealthy after the last attempt.
+ */
+async function explainRetries(context: Context, id: string, verbose: boolean): Promise<boolean> {
   const { api, io, program } = context;
-  if (program === product.compatibleName) return;
+  if (program === product.compatibleName) return false;
   const allocs = await api.list("deployment.allocations", AllocListStub, { params: { id } });
-  if (!allocs.ok) return;
+  if (!allocs.ok) return false;
   const [retry] = allocs.value
     .filter(({ desiredStatus }) => desiredStatus === "run")
     .flatMap((alloc) => explainRetry(alloc, program, idShower(verbose)) ?? []);
   if (retry) io.err(`${retry.reason}\n`);
   if (retry?.hint !== undefined) hint(context, retry.hint);
+  return retry !== undefined;
 }

@@ -61,9 +61,11 @@ test("a restart says that the task crashes while it waits for it", async () => {
   expect((await cli("job", "restart", "-yes", "breaks")).out).toContain(RETRY);
 });
 
-test("a rollout says that a task crashes before its attempts are used up", async () => {
-  const Update = { MaxParallel: 1, ProgressDeadline: 0 };
-  const { code, out } = await cli("job", "run", "-json", writeJob("rolled", "exit 3", 9e9, { Update }));
+test("a rollout says that a task crashes before its attempts are used up, even if the first crash is late", async () => {
+  const Update = { MaxParallel: 1, ProgressDeadline: 0, MinHealthyTime: 60e9 };
+  const ran = join(folder, "ran");
+  const script = `test -e ${ran} || { echo > ${ran}; sleep 8; }; exit 3`;
+  const { code, out } = await cli("job", "run", "-json", writeJob("rolled", script, 9e9, { Update }));
   expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
 });
 
