@@ -4,6 +4,7 @@ import type { ExecRequest, ExecSession } from "#client/driver/contract";
 import { startSession } from "#client/process";
 import { findBinary } from "./binary.ts";
 import { prefixOf, type ExecContext } from "./host.ts";
+import { unwrap, wrap } from "./wrapped.ts";
 
 export function runBesideTask(
   execContext: ExecContext,
@@ -18,24 +19,11 @@ export function runBesideTask(
   const env = { ...execContext.env, ...extraEnv };
   const binary = findBinary({ command, taskDirectory: cwd, path: env["PATH"] ?? "", uid });
   if (!binary.ok) return Promise.resolve(binary);
-  const wrapped = wrapEnv(env);
+  const wrapped = wrap({ ...execContext, env });
   return startSession(
     { command: [...words, ...wrapped.words, binary.value, ...args], cwd, env: wrapped.env, terminal },
     signal,
   );
-}
-
-/**
- * Hides a task's environment from the programs that change the user. These run as root, so they must not see variables
- * of the job, such as LD_PRELOAD. The variables pass through them under harmless names, and `words` restores them
- * afterwards. They are not passed as arguments, which every user can read. As with the task itself, variables whose
- * names a shell does not accept are dropped.
- */
-function wrapEnv(env: ExecContext["env"]): { readonly env: ExecContext["env"]; readonly words: readonly string[] } {
-  const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
-  const wrapped = variables.map(([name, value], index) => [`_DROVER_${index}`, `${name}=${value}`] as const);
-  const steps = wrapped.map(([name]) => `command export "$${name}"; unset ${name}; `);
-  return { env: Object.fromEntries(wrapped), words: ["/bin/sh", "-c", `${steps.join("")}exec "$@"`, "sh"] };
 }
 
 /**
@@ -51,13 +39,12 @@ export function readExecContext(pid: number, ownUid: number): Result<ExecContext
     const variables = readFileSync(`/proc/${shell}/environ`, "utf8")
       .split("\0")
       .filter((pair) => pair.includes("="));
-    const env = Object.fromEntries(variables.map(nameAndValue));
     // Root must not run programs in the task's mount namespace, which the task may control. Only its network is joined.
     const namespacePath = `/proc/${pid}/ns/net`;
     const isOfNode = readlinkSync(namespacePath) === readlinkSync("/proc/self/ns/net");
     return ok({
       cwd: readlinkSync(`/proc/${shell}/cwd`),
-      env,
+      ...unwrap(variables),
       user: uid === ownUid ? "" : String(uid),
       network: isOfNode ? undefined : { namespacePath, hostname: "", hostsFile: undefined, resolvFile: undefined },
       resolvFile: undefined,
@@ -71,9 +58,4 @@ export function readExecContext(pid: number, ownUid: number): Result<ExecContext
       },
     );
   }
-}
-
-function nameAndValue(variable: string): [string, string] {
-  const at = variable.indexOf("=");
-  return [variable.slice(0, at), variable.slice(at + 1)];
 }

@@ -23,6 +23,7 @@ import { binaryCandidates, findBinary, makeExecutable } from "./binary.ts";
 import { readExecContext, runBesideTask } from "./commands.ts";
 import { prefixOf, type ExecContext } from "./host.ts";
 import { groupUsage } from "./usage.ts";
+import { wrap } from "./wrapped.ts";
 
 /** The command that the supervisor must start for a task. Only a task without isolation has an `execContext`. */
 export type RunPlan = Omit<RunRequest, "runId" | "stdout" | "stderr"> & { readonly execContext?: ExecContext };
@@ -126,16 +127,19 @@ export abstract class SupervisedDriver implements Driver {
     const { taskDirectory, env, user, cores } = request;
     const { ownUid } = this.context;
     const cwd = program.work_dir || taskDirectory;
-    const execContext = { cwd, env, user, network: request.network, resolvFile: request.resolvFile };
-    const prefix = prefixOf(execContext, ownUid);
+    const wanted = { cwd, env, user, network: request.network, resolvFile: request.resolvFile };
+    const prefix = prefixOf(wanted, ownUid);
     if (!prefix.ok) return launchFailure(prefix.failure);
     const search = { command: program.command, taskDirectory, path: env["PATH"] ?? "", uid: prefix.value.uid };
     for (const path of binaryCandidates({ ...search, path: "" })) makeExecutable(taskDirectory, path);
     const binary = findBinary(search);
     if (!binary.ok) return launchFailure(binary.failure);
-    const [command = "", ...args] = [...prefix.value.words, binary.value, ...program.args];
+    const changesUser = prefix.value.uid !== ownUid;
+    const execContext = changesUser ? { ...wanted, cwd: taskDirectory, workDirectory: program.work_dir } : wanted;
+    const wrapped = changesUser ? wrap(execContext) : { env, words: [] };
+    const [command = "", ...args] = [...prefix.value.words, ...wrapped.words, binary.value, ...program.args];
     const cgroup = ownUid === 0 && canCreateCgroups() ? this.cgroupOf(request.runId) : undefined;
-    return ok({ command, args, cwd, env, cores, cgroup, execContext });
+    return ok({ command, args, cwd: execContext.cwd, env: wrapped.env, cores, cgroup, execContext });
   }
 }
 

@@ -10,6 +10,8 @@ import { becomeUser } from "./user.ts";
  */
 export interface ExecContext extends Pick<LaunchRequest, "network" | "resolvFile"> {
   readonly cwd: string;
+  /** The folder that is entered from `cwd` once the user has been changed. */
+  readonly workDirectory?: string | undefined;
   readonly env: Readonly<Record<string, string>>;
   /** The name or the number of the user. It is empty for the agent's own user. */
   readonly user: string;
