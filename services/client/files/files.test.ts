@@ -177,6 +177,12 @@ describe("logs", () => {
     expect(await take(files.logs("main", "stdout", { ...once, offset: 1000 }, never), 1)).toBe("");
   });
 
+  test("an offset does not reveal the size of a file that a link leads to", async () => {
+    symlinkSync(join(outside, "host"), join(root, "alloc/logs/main.stdout.0"));
+    writeFileSync(join(root, "alloc/logs/main.stdout.1"), "0123456789abcdef");
+    expect(await take(files.logs("main", "stdout", { ...once, offset: 12 }, never), 16)).toBe("cdef");
+  });
+
   test("an offset of 0 from the end starts at the beginning of the newest log file", async () => {
     log().write(Buffer.from(numbered(0, 10)));
     const newest = await take(files.logs("main", "stdout", { ...once, origin: "end" }, never), 40);

@@ -1,8 +1,8 @@
-import { statSync } from "node:fs";
+import { lstatSync } from "node:fs";
 import { join } from "node:path";
 import { slicesOf } from "#core/base";
 import { logFileName, logIndexes } from "#client/log";
-import { openInside } from "./open.ts";
+import { findInside, openInside } from "./open.ts";
 import { FolderWatch } from "./folder-watch.ts";
 import { heartbeat, HEARTBEAT_MS, readFrames, type StreamFrame, type StreamRequest } from "./frames.ts";
 import { ownTurn } from "./own-turn.ts";
@@ -33,7 +33,7 @@ export async function* streamLogs(
 ): AsyncGenerator<StreamFrame> {
   const folder = join(place.root, LOG_FOLDER);
   using watch = request.follow ? new FolderWatch(folder) : undefined;
-  let position = await firstPosition(folder, place.prefix, request, signal);
+  let position = await firstPosition(place, request, signal);
   while (!signal.aborted) {
     const next = position === undefined ? undefined : yield* readOne(place, position, watch, signal);
     if (next === undefined && watch === undefined) return;
@@ -93,11 +93,14 @@ async function nextAfter(place: LogPlace, index: number): Promise<Position | und
  * expects that when it follows a log.
  */
 async function firstPosition(
-  folder: string,
-  prefix: string,
+  { root, prefix }: LogPlace,
   request: StreamRequest,
   signal: AbortSignal,
 ): Promise<Position | undefined> {
+  const found = findInside(root, LOG_FOLDER, "stat");
+  if (!found.ok) return undefined;
+  using pinned = found.value;
+  const folder = pinned.path;
   const files: { readonly index: number; readonly size: number }[] = [];
   for (const indexes of slicesOf(await indexesOf(folder, prefix), FILES_PER_TURN)) {
     await ownTurn();
@@ -115,9 +118,11 @@ async function firstPosition(
   return newest && { index: newest.index, at: newest.size };
 }
 
+/** Measures a regular file. A link counts as empty, because a task could otherwise measure any file of the host. */
 function sizeOf(path: string): number {
   try {
-    return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() ? stats.size : 0;
   } catch {
     return 0;
   }
