@@ -111,6 +111,10 @@ export class Permissions {
     return listsAny && (namespace === "*" || this.seesNamespace(namespace));
   }
 
+  writesAnyVariable(): boolean {
+    return this.isManagement || this.#grants.variables.anywhere.has("write");
+  }
+
   onVariable(namespace: string, path: string, capability: VariableCapability): boolean {
     if (this.isManagement) return true;
     const granted = this.#grants.variables.get(variableKey(namespace, path));

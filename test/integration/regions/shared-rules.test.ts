@@ -56,6 +56,16 @@ test("a large job is parsed only for a caller who may send jobs", async () => {
   expect([(await eu.send("/v1/job/large")).status, (await us.send("/v1/job/large")).status]).toEqual([200, 404]);
 });
 
+test("a large variable is parsed only for a caller who may write variables", async () => {
+  const write = (length: number) =>
+    us.send("/v1/var/large", { Namespace: "elsewhere", Items: { a: "x".repeat(length) } }, { token: "" });
+  const [small, large] = [await write(1), await write(100_000)];
+  expect([large.status, await large.text()]).toEqual([small.status, await small.text()]);
+  // Only a server that has parsed the body can name its namespace.
+  expect(small.headers.get("x-drover-hint")).toContain("elsewhere");
+  expect(large.headers.get("x-drover-hint")).not.toContain("elsewhere");
+});
+
 test("local tokens stay local, and cannot change the shared rules", async () => {
   const { SecretID: token } = await us.call<Token>("/v1/acl/token", { Type: "management" });
   expect([

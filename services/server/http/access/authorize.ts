@@ -6,7 +6,7 @@ import {
   type RegionCapability,
   type VariableCapability,
 } from "#core/acl";
-import type { Access, NamespaceAccess, OwnedKind } from "#core/api";
+import { type Access, BODY_BYTES_MAX, type NamespaceAccess, type OwnedKind } from "#core/api";
 import { type Failure, failure } from "#core/base";
 import { forbiddenTopic, parseTopics } from "#core/events";
 import type { Store } from "#core/store";
@@ -143,7 +143,10 @@ function onNodePool(capability: PoolCapability, request: ApiRequest): Verdict {
 function onVariables(capability: VariableCapability, sent: ApiRequest): Verdict {
   const { permissions } = sent.caller;
   if (capability === "list") return { request: showing(sent, (namespace) => permissions.seesNamespace(namespace)) };
-  const request = capability === "write" ? movedTo(namespaceInBody("variable", sent), sent) : sent;
+  // The body may name the namespace. A large one is parsed only for callers who may write a variable somewhere.
+  const readsBody =
+    capability === "write" && (sent.bodyBytes.length <= BODY_BYTES_MAX || permissions.writesAnyVariable());
+  const request = readsBody ? movedTo(namespaceInBody("variable", sent), sent) : sent;
   const [{ namespace }, path] = [request, request.params["path"] ?? ""];
   return verdict(
     showing(request, (other) => other === namespace),
