@@ -1,8 +1,8 @@
 import { CallerQuota } from "#core/api";
 
 /**
- * The maximum total length, in characters, of the long lists that are being built or sent: for one caller, and for all
- * callers together.
+ * The maximum total length, in characters, of the long lists and the answers of nodes that are being built or sent: for
+ * one caller, and for all callers together.
  */
 const CALLER_LENGTH_MAX = 256 * 1024 * 1024;
 const TOTAL_LENGTH_MAX = 512 * 1024 * 1024;

@@ -1,5 +1,6 @@
 import { err, failureOf, ok, type Result } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
+import type { AnswerMemory } from "./answer-memory.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, json, type Reply } from "./reply.ts";
 import type { ApiRequest } from "./request.ts";
@@ -29,8 +30,8 @@ export async function askAllocation(
   return nodeId.ok ? ports.clients.ask(nodeId.value, nodeRequest, request.signal) : nodeId;
 }
 
-/** Reads the whole answer of a node. */
-export async function textOf(answer: Result<NodeAnswer>): Promise<Result<string>> {
+/** Reads the whole answer of a node. An answer for a caller of the API counts against `memory`. */
+export async function textOf(answer: Result<NodeAnswer>, memory?: AnswerMemory): Promise<Result<string>> {
   if (!answer.ok) return answer;
   const chunks: Uint8Array[] = [];
   let length = 0;
@@ -39,6 +40,10 @@ export async function textOf(answer: Result<NodeAnswer>): Promise<Result<string>
       length += data?.length ?? 0;
       if (length > ANSWER_BYTES_MAX)
         return err("too_large", `the answer of the node exceeds ${ANSWER_BYTES_MAX} bytes`);
+      if (memory?.take(data?.length ?? 0) === false)
+        return err("too_many", "this server is sending too many long answers", {
+          hint: "try again when it has sent them",
+        });
       if (data) chunks.push(data);
     }
   } catch (error) {
@@ -48,7 +53,11 @@ export async function textOf(answer: Result<NodeAnswer>): Promise<Result<string>
 }
 
 /** Replies with the JSON that a node has sent, or with `success` if the node only had to do something. */
-export async function relay(answer: Promise<Result<NodeAnswer>>, success?: Reply): Promise<Reply> {
-  const text = await textOf(await answer);
+export async function relay(
+  { memory }: ApiRequest,
+  answer: Promise<Result<NodeAnswer>>,
+  success?: Reply,
+): Promise<Reply> {
+  const text = await textOf(await answer, memory);
   return text.ok ? (success ?? json(text.value)) : failed(text.failure);
 }

@@ -45,7 +45,7 @@ export interface ApiRequest {
   readonly agentNodeId?: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */
   readonly signal: AbortSignal;
-  /** The memory that a list in the answer uses. */
+  /** The memory that a list or the answer of a node uses. */
   readonly memory: AnswerMemory;
 }
 

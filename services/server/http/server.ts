@@ -1,6 +1,5 @@
 import type { EventEmitter } from "node:events";
 import { IncomingMessage, type Server } from "node:http";
-import type { Socket } from "node:net";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { unknownCaller } from "#core/acl";
@@ -40,6 +39,7 @@ import { consultAuthority } from "./regions/shared-rules.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
+import { ANSWER_PART_BYTES, cutOffStalledReader, partsOfAnswer } from "./slow-readers.ts";
 import { SlowUploads } from "./slow-uploads.ts";
 import { WebSockets } from "./websockets.ts";
 
@@ -47,8 +47,6 @@ const HEADER_TIMEOUT_MS = 5000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 16_384;
-/** A caller that reads nothing of a long list for this time is cut off, because the list holds shared memory. */
-const STALLED_READER_MS = 60_000;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
@@ -388,10 +386,12 @@ export class HttpServer {
       },
     });
     reply.code(outgoing.status).headers(outgoing.headers);
-    if (outgoing.body instanceof Buffer) return reply.send(outgoing.body);
-    // Connections inside the process have no timeouts.
-    if (answer.kind === "list") (request.raw.socket as Partial<Socket>).setTimeout?.(STALLED_READER_MS);
-    return reply.send(Readable.from(outgoing.body, { objectMode: false }));
+    const { body } = outgoing;
+    const isWhole = Buffer.isBuffer(body);
+    if (isWhole && body.length <= ANSWER_PART_BYTES) return reply.send(body);
+    if (isWhole) reply.header("Content-Length", body.length);
+    if (answer.kind !== "stream") cutOffStalledReader(reply.raw, this.#ports.timers);
+    return reply.send(Readable.from(isWhole ? partsOfAnswer(body) : body, { objectMode: false }));
   }
 }
 

@@ -18,26 +18,30 @@ const restart: Handler = (request, ports) => {
   const body = request.body === "" ? ok(empty(RestartBody)) : decodeBody(RestartBody, request.body);
   if (!body.ok) return failed(body.failure);
   const { taskName: task, allTasks } = body.value;
-  return relay(askAllocation({ restart: { allocId: allocIdOf(request), task, allTasks } }, request, ports), DONE);
+  return relay(
+    request,
+    askAllocation({ restart: { allocId: allocIdOf(request), task, allTasks } }, request, ports),
+    DONE,
+  );
 };
 
 const signal: Handler = (request, ports) => {
   const body = decodeBody(SignalBody, request.body);
   if (!body.ok) return failed({ ...body.failure, message: `Failed to decode body: ${body.failure.message}` });
   const signalRequest = { allocId: allocIdOf(request), task: body.value.task, signal: body.value.signal || "SIGKILL" };
-  return relay(askAllocation({ signal: signalRequest }, request, ports), DONE);
+  return relay(request, askAllocation({ signal: signalRequest }, request, ports), DONE);
 };
 
 const pause: Handler = (request, ports) => {
   const body = decodeBody(PauseBody, request.body);
   if (!body.ok) return failed(body.failure);
   const wish = { allocId: allocIdOf(request), task: body.value.task, state: body.value.scheduleState };
-  return relay(askAllocation({ pause: wish }, request, ports), DONE);
+  return relay(request, askAllocation({ pause: wish }, request, ports), DONE);
 };
 
 const readPause: Handler = (request, ports) => {
   const question = { allocId: allocIdOf(request), task: request.query("task") ?? "", state: null };
-  return relay(askAllocation({ pause: question }, request, ports));
+  return relay(request, askAllocation({ pause: question }, request, ports));
 };
 
 const stop: Handler = async (request, ports) => {
@@ -53,17 +57,18 @@ const stop: Handler = async (request, ports) => {
 };
 
 const checks: Handler = (request, ports) =>
-  relay(askAllocation({ checks: { allocId: allocIdOf(request) } }, request, ports));
+  relay(request, askAllocation({ checks: { allocId: allocIdOf(request) } }, request, ports));
 
 const aboutTask =
   (kind: "usage" | "templates" | "renderTemplates" | "proxies"): Handler =>
   (request, ports) =>
     relay(
+      request,
       askAllocation({ [kind]: { allocId: allocIdOf(request), task: request.query("task") ?? "" } }, request, ports),
     );
 
 const collect: Handler = (request, ports) =>
-  relay(askAllocation({ collect: allocIdOf(request) }, request, ports), { kind: "empty", status: 200 });
+  relay(request, askAllocation({ collect: allocIdOf(request) }, request, ports), { kind: "empty", status: 200 });
 
 export const allocationActions = {
   "allocation.restart": restart,

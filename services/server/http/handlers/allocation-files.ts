@@ -17,12 +17,12 @@ type Position = Pick<FileRequest, "origin" | "offset" | "follow">;
 
 const list: Handler = (request, ports) => {
   const listFolder = empty(FileRequest, { allocId: allocIdOf(request), path: request.query("path") || "/" });
-  return relay(askAllocation({ listFolder }, request, ports));
+  return relay(request, askAllocation({ listFolder }, request, ports));
 };
 
 const stat: Handler = (request, ports) => {
   const file = fileOf(request);
-  return file.ok ? relay(askAllocation({ statFile: file.value }, request, ports)) : failed(file.failure);
+  return file.ok ? relay(request, askAllocation({ statFile: file.value }, request, ports)) : failed(file.failure);
 };
 
 const cat: Handler = (request, ports) => read(fileOf(request), request, ports);

@@ -39,26 +39,27 @@ async function ask(
   return ports.clients.ask(nodeId, nodeRequest, request.signal);
 }
 
-const stats: Handler = (request, ports) => relay(ask({ hostStats: true }, request, ports, { unknown: "not_found" }));
+const stats: Handler = (request, ports) =>
+  relay(request, ask({ hostStats: true }, request, ports, { unknown: "not_found" }));
 
 const collect: Handler = (request, ports) =>
-  relay(ask({ collectAll: true }, request, ports), { kind: "empty", status: 200 });
+  relay(request, ask({ collectAll: true }, request, ports), { kind: "empty", status: 200 });
 
-const readIdentity: Handler = (request, ports) => relay(ask({ readIdentity: true }, request, ports));
+const readIdentity: Handler = (request, ports) => relay(request, ask({ readIdentity: true }, request, ports));
 
 const renewIdentity: Handler = (request, ports) => {
   const body = decodeBody(RenewBody, request.body || "{}");
-  return body.ok ? relay(ask({ renewIdentity: true }, request, ports, body.value)) : failed(body.failure);
+  return body.ok ? relay(request, ask({ renewIdentity: true }, request, ports, body.value)) : failed(body.failure);
 };
 
-const readMeta: Handler = (request, ports) => relay(ask({ meta: { set: {}, unset: [] } }, request, ports));
+const readMeta: Handler = (request, ports) => relay(request, ask({ meta: { set: {}, unset: [] } }, request, ports));
 
 const applyMeta: Handler = (request, ports) => {
   const body = decodeBody(MetaBody, request.body);
   if (!body.ok) return failed(body.failure);
   const changes = changesOf(Object.entries(body.value.meta ?? {}));
   if (!changes.ok) return failed(changes.failure);
-  return relay(ask({ meta: changes.value }, request, ports, { nodeId: body.value.nodeId }));
+  return relay(request, ask({ meta: changes.value }, request, ports, { nodeId: body.value.nodeId }));
 };
 
 function changesOf(entries: readonly [string, unknown][]): Result<MetaRequest> {

@@ -16,7 +16,9 @@ function diagnose(endpoint: DiagnosisName): Handler {
     if (!answer.ok) return failed(answer.failure);
     const contentType = diagnosisContentType(endpoint, id, request.query);
     if (contentType === undefined) return { kind: "empty", status: 200 };
-    return endpoint === "agent.host" ? relay(Promise.resolve(answer)) : streamed(answer.value, contentType, true);
+    return endpoint === "agent.host"
+      ? relay(request, Promise.resolve(answer))
+      : streamed(answer.value, contentType, true);
   };
 }
 

@@ -10,14 +10,15 @@ import type { Handler, Handlers } from "./handler.ts";
 const NODES_AT_ONCE_MAX = 64;
 const LISTED_MAX = 10_000;
 
-const pages: Handler = ({ body, query, namespace, signal, agentNodeId = "" }, { clients }) => {
+const pages: Handler = (request, { clients }) => {
+  const { body, query, namespace, signal, agentNodeId = "" } = request;
   const wanted = decodeBody(LogPagesRequest, body);
   if (!wanted.ok) return failed(wanted.failure);
   const logs = wanted.value.logs ?? [];
   if (logs.length > LOGS_PER_REQUEST_MAX)
     return failed(failure("too_large", `a request may name at most ${LOGS_PER_REQUEST_MAX} logs`));
   const nodeId = query("node_id") || agentNodeId;
-  return relay(clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
+  return relay(request, clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
 };
 
 /**
@@ -58,6 +59,7 @@ export async function keptOn(
   const { namespace, query, signal, sees } = request;
   const answer = await textOf(
     await clients.ask(nodeId, { keptLogs: { namespace, idPrefix, jobId: query("job") ?? "" } }, signal),
+    request.memory,
   );
   const all: Kept[] = answer.ok ? keptIn(answer.value, nodeId) : [];
   return sees ? all.filter(({ Namespace: owner }) => typeof owner === "string" && sees(owner)) : all;

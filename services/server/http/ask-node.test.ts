@@ -1,0 +1,39 @@
+import { Duplex, Readable } from "node:stream";
+import { expect, onTestFinished, test } from "vitest";
+import { CallerQuota } from "#core/api";
+import { ok } from "#core/base";
+import { ManualTime } from "#test/clients";
+import { regionBook, sampleNode, until } from "#test/support";
+import type { HttpPorts } from "./ports.ts";
+import { HttpServer } from "./server.ts";
+
+const ANSWER = Buffer.from(JSON.stringify("x".repeat(1024 * 1024)));
+
+test("the answers of nodes count against the caller's memory, and a reader that stalls is cut off", async () => {
+  const [node, timers, lengths] = [sampleNode(1), new ManualTime(), new CallerQuota(1.5 * ANSWER.length)];
+  const { store } = regionBook([node], []);
+  const server = new HttpServer({
+    state: { store: () => store, current: async () => ok(undefined) },
+    route: { isAlone: true },
+    clients: { ownNodeId: () => node.id, ask: async () => ok({ frames: Readable.from([{ data: ANSWER }]) }) },
+    region: "global",
+    sharedRules: { authority: { authoritativeRegion: "global" } },
+    hostNames: { own: [], allowed: [] },
+    connectionsPerAddress: 0,
+    listLengths: lengths,
+    timers,
+  } as unknown as HttpPorts);
+  const url = `http://127.0.0.1:${await server.listen("127.0.0.1", 0).then((port) => port.ok && port.value)}`;
+  onTestFinished(() => server.close());
+  const ask = () => fetch(`${url}/v1/client/stats`, { headers: { "Accept-Encoding": "identity" } });
+  // Like a tunnel from another agent, this connection has no timeout of its own.
+  const stalled = Object.assign(new Duplex({ read: () => {}, write: () => {} }), { remoteAddress: "127.0.0.1" });
+  server.connected(stalled);
+  stalled.push("GET /v1/client/stats HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  await until("the answer is being sent", () => stalled.writableLength > 0);
+  expect((await ask()).status).toBe(429);
+  await timers.pass(61_000);
+  await until("the memory is released", () => lengths.held("127.0.0.1") === 0);
+  expect(stalled.destroyed).toBe(true);
+  expect(await (await ask()).text()).toHaveLength(ANSWER.length);
+});
