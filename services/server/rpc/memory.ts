@@ -10,10 +10,12 @@ const MIB = 1024 * 1024;
 const CONNECTION_BYTES_MAX = 32 * MIB;
 const ADDRESS_BYTES_MAX = 256 * MIB;
 const TOTAL_BYTES_MAX = 512 * MIB;
+/** Further memory for addresses that use little, so that nodes can connect while a few addresses use up the rest. */
+const RESERVE_BYTES = { each: 2 * MIB, all: 128 * MIB };
 
 /** Limits the memory that the callers of the RPC server use. */
 export class RpcMemory {
-  readonly #quota = new CallerQuota(ADDRESS_BYTES_MAX, TOTAL_BYTES_MAX);
+  readonly #quota = new CallerQuota(ADDRESS_BYTES_MAX, TOTAL_BYTES_MAX, RESERVE_BYTES);
 
   /** Returns the memory quota for a new connection from `address`. */
   connection(address: string): MemoryPort {

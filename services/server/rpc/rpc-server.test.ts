@@ -27,8 +27,11 @@ async function serve(nodeStream: (stream: ByteStream) => void, connectionsPerAdd
   return bound.ok ? bound.value : 0;
 }
 
-function session(port: number): ClientHttp2Session {
-  const opened = connectHttp2(`http://127.0.0.1:${port}`, { maxSessionMemory: 1000 }).on("error", () => undefined);
+function session(port: number, localAddress = "127.0.0.1"): ClientHttp2Session {
+  const opened = connectHttp2(`http://127.0.0.1:${port}`, {
+    maxSessionMemory: 1000,
+    createConnection: () => connect({ port, host: "127.0.0.1", localAddress }),
+  }).on("error", () => undefined);
   cleanups.push(() => opened.destroy());
   return opened;
 }
@@ -131,6 +134,23 @@ test("an open stream still gets short messages through when others have used up 
   while (await takeMemory());
   node.write(message(300));
   expect(await Promise.race([once(node, "data"), statusOf(node)])).toEqual([message(300)]);
+});
+
+test("a new node can connect while two other addresses use up the memory budget", async () => {
+  const port = await serve((stream) => {
+    if (stream.remoteAddress !== "127.0.0.1")
+      for (let bytes = 2 ** 30; bytes >= 1; bytes /= 2) while (stream.memory.take(bytes));
+    stream.write(Buffer.from("served"));
+  });
+  const isServed = (address: string): Promise<boolean> =>
+    new Promise(
+      (resolve) =>
+        void call(session(port, address))
+          .once("data", () => resolve(true))
+          .once("close", () => resolve(false)),
+    );
+  for (const address of ["127.0.0.2", "127.0.0.3"]) while (await isServed(address));
+  expect(await isServed("127.0.0.1")).toBe(true);
 });
 
 test("messages arrive whole, no matter how they are split", async () => {

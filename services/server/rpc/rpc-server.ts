@@ -10,6 +10,8 @@ import { RpcMemory } from "./memory.ts";
 const KEEPALIVE_INTERVAL_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 const CONNECTIONS_MAX = 16_384;
+/** Further connections for addresses that have few, so that nodes can connect while a few addresses hold the rest. */
+const CONNECTIONS_RESERVE = { each: 16, all: 2048 };
 /** The maximum number of streams in one connection. */
 const STREAMS_MAX = 1000;
 const HEADER_BYTES_MAX = 8192;
@@ -55,9 +57,13 @@ export class RpcServer {
 
   constructor(options: RpcServerOptions) {
     this.#options = options;
-    this.#quota = new CallerQuota(options.connectionsPerAddress || CONNECTIONS_MAX);
+    this.#quota = new CallerQuota(
+      options.connectionsPerAddress || CONNECTIONS_MAX,
+      CONNECTIONS_MAX,
+      CONNECTIONS_RESERVE,
+    );
     this.#listener = createServer({ noDelay: true }, (socket) => this.#connected(socket));
-    this.#listener.maxConnections = CONNECTIONS_MAX;
+    this.#listener.maxConnections = CONNECTIONS_MAX + CONNECTIONS_RESERVE.all;
     options.tls?.secureRpc(this.#listener);
     this.#http2 = createHttp2Server({
       settings: { maxConcurrentStreams: STREAMS_MAX, maxHeaderListSize: HEADER_BYTES_MAX },
