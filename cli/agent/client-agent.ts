@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { failureOf, type Logger, ok, type Result } from "#core/base";
-import { ClientHttp } from "#client/http";
+import { ClientHttp, TASKS_CALLER } from "#client/http";
 import { RpcLink } from "#client/link";
 import { answerRequest, type ClientNode } from "#client/node";
 import { findServersInCloud } from "./auto-join.ts";
@@ -45,13 +45,13 @@ export async function startClientAgent(
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,
     setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
-    toServer: () => link.http("passed-on"),
+    toServer: (share) => link.http(share),
     aclEnabled: options.settings.acl?.enabled ?? false,
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,
     responseHeaders: options.settings.http_api_response_headers ?? {},
   });
-  const readApi = apiReader(() => link.http("own"));
+  const readApi = apiReader(() => link.http("node"));
   const services = new RemoteServices(loadFrom(readApi, random), clock);
   const dns = await openDns(options, machine, (namespace, service) => services.instances(namespace, service));
   if (!dns.ok) return dns;
@@ -69,7 +69,7 @@ export async function startClientAgent(
     options,
     directory,
     link,
-    { readApi, ownApi: () => connectInProcess(http, "tasks") },
+    { readApi, ownApi: () => connectInProcess(http, TASKS_CALLER) },
     machine,
   );
   if (!client.ok) {

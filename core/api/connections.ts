@@ -40,23 +40,31 @@ export class Connections {
   }
 }
 
-const NODE_SUFFIX = " (node)";
-
+/** The shares among which a client divides the callers of its API. */
+export const callerShares = ["1", "2", "3", "4"] as const;
+const agentShares = ["node", "tasks", ...callerShares] as const;
 /**
- * Returns the caller under which the requests are counted that a node makes for itself, as it does to render templates.
- * The requests that it passes on come from the same address, but must not use up the node's own share.
+ * All requests that a client sends to a server come from one address, but they must not use up each other's limits. They
+ * are counted in shares: the node's own requests, those of its tasks, and those of other callers. The number of shares
+ * is fixed, because the server cannot check the share that a client claims.
  */
-export function nodeCallerAt(address: string): string {
-  return address + NODE_SUFFIX;
+export type AgentShare = (typeof agentShares)[number];
+
+const SHARE_SUFFIX = / \(\w+\)/;
+
+/** Returns the caller under which the requests of a share are counted. An unknown share counts as the address itself. */
+export function callerInShare(address: string, share: unknown): string {
+  const known = agentShares.find((name) => name === share);
+  return known === undefined ? address : `${address} (${known})`;
 }
 
 export function isNodeCaller(caller: string): boolean {
-  return caller.endsWith(NODE_SUFFIX);
+  return caller.endsWith(" (node)");
 }
 
-/** Returns the address of a caller without the claim that it is a node, which only matters for limits. */
+/** Returns the address of a caller without its share, which only matters for limits. */
 export function addressOfCaller(caller: string): string {
-  return caller.replace(NODE_SUFFIX, "");
+  return caller.replace(SHARE_SUFFIX, "");
 }
 
 /** Returns the address from which a connection comes. */

@@ -4,7 +4,15 @@ export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from 
 export { ALL_REGIONS, AllRegionsAnswer, allRegionsEndpoints, RegionView } from "./all-regions.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
-export { addressOfCaller, callerOf, Connections, isNodeCaller, nodeCallerAt } from "./connections.ts";
+export {
+  addressOfCaller,
+  type AgentShare,
+  callerInShare,
+  callerOf,
+  callerShares,
+  Connections,
+  isNodeCaller,
+} from "./connections.ts";
 export { diagnosisContentType, type DiagnosisName, diagnosisParameters, isDiagnosis } from "./diagnosis-endpoints.ts";
 export type { Endpoint } from "./endpoint.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";

@@ -27,6 +27,8 @@ export const methods = {
 
 /** The header of an `http` stream that a node opens for its own requests, and not to pass on those of others. */
 export const OWN_REQUESTS_HEADER = "x-drover-own-requests";
+/** The header of any other `http` stream. It names the share of the agent's limits that the stream uses. */
+export const SHARE_HEADER = "x-drover-share";
 
 /** The maximum size of a message from a server to a node. Data that may exceed it is sent in parts. */
 export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;

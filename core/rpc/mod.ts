@@ -11,6 +11,7 @@ export {
   methods,
   OWN_REQUESTS_HEADER,
   PART_BYTES,
+  SHARE_HEADER,
 } from "./methods.ts";
 export {
   type AnswerFrame,

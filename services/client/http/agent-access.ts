@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { type IncomingMessage, request as httpRequest } from "node:http";
-import type { Duplex } from "node:stream";
 import { type EndpointName, endpoints } from "#core/api";
 import { type Failure, failure } from "#core/base";
+import type { ToServer } from "./shares.ts";
 import { TASK_HEADER } from "./task-api.ts";
 
 const PATIENCE_MS = 3_000;
@@ -14,11 +14,11 @@ const UNCHECKED = failure("no_path", "No path to region", {
 
 /** Asks a server whether a caller may read or change this agent, because only servers know the tokens. */
 export class AgentAccess {
-  readonly #toServer: () => Duplex | undefined;
+  readonly #toServer: ToServer;
   /** Whether requests are refused while no server answers. */
   readonly #isEnforced: boolean;
 
-  constructor(toServer: () => Duplex | undefined, aclEnabled: boolean) {
+  constructor(toServer: ToServer, aclEnabled: boolean) {
     this.#toServer = toServer;
     this.#isEnforced = aclEnabled;
   }
@@ -36,10 +36,10 @@ export class AgentAccess {
     return this.#isEnforced || TASK_HEADER in request.headers ? UNCHECKED : undefined;
   }
 
-  async #ask({ headers }: IncomingMessage, like: EndpointName): Promise<IncomingMessage | undefined> {
-    const socket = this.#toServer();
+  async #ask(request: IncomingMessage, like: EndpointName): Promise<IncomingMessage | undefined> {
+    const socket = this.#toServer(request);
     if (!socket) return undefined;
-    const credentials = Object.entries(headers).filter(([name]) => CREDENTIAL_HEADERS.has(name));
+    const credentials = Object.entries(request.headers).filter(([name]) => CREDENTIAL_HEADERS.has(name));
     const sent = httpRequest({
       createConnection: () => socket,
       method: endpoints[like].methods[0],

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { gzipSync } from "node:zlib";
 import {
+  type AgentShare,
   callerHeaders,
   Connections,
   corsHeaders,
@@ -16,6 +17,7 @@ import { indentJson } from "#core/wire";
 import { AgentAccess } from "./agent-access.ts";
 import { createProxyServer, forwardRequest, forwardUpgrade, noPath, refuse, refuseUpgrade } from "./forward.ts";
 import { type DiagnosisPorts, OwnDiagnosis } from "./own-diagnosis.ts";
+import { inShares, type ToServer } from "./shares.ts";
 import { TASK_HEADER } from "./task-api.ts";
 
 const CONNECTIONS_MAX = 1_024;
@@ -29,7 +31,7 @@ export interface ClientHttpPorts extends DiagnosisPorts {
   readonly servers: () => readonly string[];
   readonly setServers: (addresses: readonly string[]) => void;
   /** Opens a connection to a server's HTTP API. Returns undefined if there is none. */
-  readonly toServer: () => Duplex | undefined;
+  readonly toServer: (share: AgentShare) => Duplex | undefined;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */
@@ -42,6 +44,7 @@ export interface ClientHttpPorts extends DiagnosisPorts {
  */
 export class ClientHttp {
   readonly #ports: ClientHttpPorts;
+  readonly #toServer: ToServer;
   readonly #access: AgentAccess;
   readonly #diagnosis: OwnDiagnosis;
   readonly #server: Server;
@@ -50,7 +53,8 @@ export class ClientHttp {
 
   constructor(ports: ClientHttpPorts) {
     this.#ports = ports;
-    this.#access = new AgentAccess(ports.toServer, ports.aclEnabled);
+    this.#toServer = inShares(ports.toServer);
+    this.#access = new AgentAccess(this.#toServer, ports.aclEnabled);
     this.#diagnosis = new OwnDiagnosis(ports, this.#access);
     this.#server = createProxyServer((request, response) => this.#answer(request, response));
     this.#server.maxConnections = CONNECTIONS_MAX;
@@ -164,7 +168,7 @@ export class ClientHttp {
     caller.on("error", () => undefined).once("close", () => this.#webSockets.delete(caller));
     const unwelcome = this.#refusalOf(request);
     if (unwelcome) return refuseUpgrade(caller, httpStatus(unwelcome.code), unwelcome.message);
-    const server = this.#ports.toServer();
+    const server = this.#toServer(request);
     if (!server) return refuseUpgrade(caller, 500, "No path to region");
     forwardUpgrade(request, caller, head, server);
   }
@@ -184,7 +188,7 @@ export class ClientHttp {
   }
 
   #forward(request: IncomingMessage, response: ServerResponse, path: string): void {
-    const socket = this.#ports.toServer();
+    const socket = this.#toServer(request);
     if (!socket) return noPath(response, "no server is known");
     forwardRequest(request, response, socket, path);
   }

@@ -4,3 +4,4 @@
  */
 export { ClientHttp } from "./client-http.ts";
 export { TaskApi } from "./task-api.ts";
+export { TASKS_CALLER } from "./shares.ts";

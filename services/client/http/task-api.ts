@@ -11,7 +11,7 @@ const NODE_CONNECTIONS_MAX = 1024;
 const JOB_REQUESTS_MAX = 64;
 /**
  * The maximum number of open requests from all tasks of the node. It stays below the 150 blocking queries that a server
- * allows an address by default, because the other callers of this agent need some too.
+ * allows them by default.
  */
 const NODE_REQUESTS_MAX = 128;
 /**

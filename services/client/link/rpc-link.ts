@@ -1,4 +1,5 @@
 import type { Duplex } from "node:stream";
+import { type AgentShare } from "#core/api";
 import {
   err,
   type Failure,
@@ -22,6 +23,7 @@ import {
   type OpenRequest,
   OWN_REQUESTS_HEADER,
   PushReader,
+  SHARE_HEADER,
 } from "#core/rpc";
 import { answerCall, type NodeRequests } from "./calls.ts";
 import { Connections, type LinkTls } from "./connection.ts";
@@ -142,12 +144,12 @@ export class RpcLink implements ServerLink {
   }
 
   /**
-   * Opens a byte stream to the HTTP API of the current server. Returns undefined if there is none. The server limits the
-   * node's own requests apart from those that it passes on.
+   * Opens a byte stream to the HTTP API of the current server. Returns undefined if there is none. The server limits
+   * each share separately.
    */
-  http(requests: "own" | "passed-on"): Duplex | undefined {
+  http(share: AgentShare): Duplex | undefined {
     if (!this.#current()) return undefined;
-    const headers = requests === "own" ? { [OWN_REQUESTS_HEADER]: "true" } : {};
+    const headers = share === "node" ? { [OWN_REQUESTS_HEADER]: "true" } : { [SHARE_HEADER]: share };
     return this.#connections && new TunnelSocket(this.#connections.data(methods.http, headers), this.#options.timers);
   }
 

@@ -1,8 +1,8 @@
 import { constants, createServer as createHttp2Server, type Http2Server, type ServerHttp2Session } from "node:http2";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import { callerOf, CallerQuota, nodeCallerAt } from "#core/api";
+import { callerInShare, callerOf, CallerQuota } from "#core/api";
 import { err, ok, type Result, type TimerHandle, type Timers } from "#core/base";
-import { methods, OWN_REQUESTS_HEADER } from "#core/rpc";
+import { methods, OWN_REQUESTS_HEADER, SHARE_HEADER } from "#core/rpc";
 import { ByteStream } from "./byte-stream.ts";
 import { RpcMemory } from "./memory.ts";
 
@@ -117,7 +117,8 @@ export class RpcServer {
       if (method === undefined || (method !== "peer" && !isOwnAgent))
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
       const memory = method === "peer" ? peerMemory : nodeMemory;
-      const caller = method === "http" && OWN_REQUESTS_HEADER in headers ? nodeCallerAt(remoteAddress) : remoteAddress;
+      const share = OWN_REQUESTS_HEADER in headers ? "node" : headers[SHARE_HEADER];
+      const caller = method === "http" ? callerInShare(remoteAddress, share) : remoteAddress;
       const stream = ByteStream.accept(call, { remoteAddress: caller, memory, timers, serverRegions });
       if (stream === undefined) return call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);

@@ -31,22 +31,25 @@ function send(address: string, localAddress: string, text: string): Socket {
   return socket;
 }
 
-async function ask(address: string, method: string, path: string, body = ""): Promise<string> {
+async function ask(address: string, method: string, path: string, body = "", from = "127.0.0.3"): Promise<string> {
   const head = `${method} ${path} HTTP/1.0\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n`;
-  return (await send(address, "127.0.0.3", head + body).toArray()).join("");
+  return (await send(address, from, head + body).toArray()).join("");
 }
 
-test("a stranger who crowds the API of a client cannot keep its node from rendering templates", async () => {
+test("a stranger who crowds the API of a client cannot lock out other callers, tasks or templates", async () => {
   const { server, client } = region;
   await ask(server.address, "PUT", "/v1/var/nomad/jobs", JSON.stringify({ Items: { word: "hello" } }));
   const unfinished = "PUT /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99\r\n\r\n{";
   const crowd = Array.from({ length: CONNECTIONS }, () => send(client.address, "127.0.0.2", unfinished));
   await Promise.all(crowd.map((socket) => once(socket, "connect")));
-  await until("the server refuses further callers of the client", async () =>
-    (await ask(client.address, "GET", "/v1/jobs")).startsWith("HTTP/1.1 429"),
+  await until("the stranger has reached the limit", async () =>
+    (await ask(client.address, "GET", "/v1/jobs", "", "127.0.0.2")).startsWith("HTTP/1.1 429"),
   );
+  expect(await ask(client.address, "GET", "/v1/jobs")).toMatch(/^HTTP\/1.1 200/);
   const template = { DestPath: "local/word", EmbeddedTmpl: '{{ with nomadVar "nomad/jobs" }}{{ .word }}{{ end }}' };
-  const task = { Name: "main", Driver: "raw_exec", Config: { command: "true" }, Templates: [template] };
+  const script = 'curl -sf --unix-socket secrets/api.sock -H "X-Nomad-Token: $NOMAD_TOKEN" http://localhost/v1/jobs';
+  const [Config, Identity] = [{ command: "sh", args: ["-c", script] }, { Env: true }];
+  const task = { Name: "main", Driver: "raw_exec", Config, Identity, Templates: [template] };
   const job = { ID: "greeter", Type: "batch", TaskGroups: [{ Name: "main", Tasks: [task] }] };
   await ask(server.address, "PUT", "/v1/jobs", JSON.stringify({ Job: job }));
   await expect
