@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { failureOf, type Logger, ok, type Result } from "#core/base";
 import { ClientHttp, TASKS_CALLER } from "#client/http";
 import { RpcLink } from "#client/link";
-import { answerRequest, type ClientNode } from "#client/node";
+import { answeringFor, type ClientNode } from "#client/node";
 import { findServersInCloud } from "./auto-join.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
@@ -30,7 +30,7 @@ export async function startClientAgent(
     servers: options.serverAddresses,
     region: options.region,
     introductionToken: () => ok(options.introductionToken || storedIntroduction(directory, logger)),
-    requests: () => parts.client && answerRequest.bind(undefined, parts.client),
+    ...answeringFor(() => parts.client),
     timers,
     random,
     logger: logger.child("link"),

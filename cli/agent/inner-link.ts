@@ -1,7 +1,7 @@
 import { ok, type Result } from "#core/base";
 import type { Node } from "#core/model";
 import { RpcLink, type ServerLink } from "#client/link";
-import { answerRequest, type ClientNode } from "#client/node";
+import { answeringFor, type ClientNode } from "#client/node";
 import type { DiskRelay } from "#server/nodes";
 import { MovableLink } from "./movable-link.ts";
 import { inProcessLink } from "./server-link.ts";
@@ -36,10 +36,7 @@ export function openInnerLink(
     servers: [server.peers.address],
     region,
     introductionToken: (node) => introductionOf(node, server),
-    requests() {
-      const own = client();
-      return own && answerRequest.bind(undefined, own);
-    },
+    ...answeringFor(client),
     timers,
     random,
     logger: logger.child("link"),

@@ -9,5 +9,5 @@ export type {
   NodeCredentials,
   ServerLink,
 } from "./contract.ts";
-export { RpcLink } from "./rpc-link.ts";
+export { RpcLink, type RpcLinkOptions } from "./rpc-link.ts";
 export type { LinkTls } from "./connection.ts";

@@ -1,12 +1,12 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { Prng } from "#core/base";
-import { NodeDown, NodeUp } from "#core/rpc";
+import { ok, Prng } from "#core/base";
+import { CallUp, NodeDown, NodeUp, OpenRequest } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { Presence } from "#client/node";
 import { ManualTime, MemoryLogger } from "#test/clients";
-import { sampleNode } from "#test/support";
+import { sampleNode, until } from "#test/support";
 import type { ByteStream } from "./connection.ts";
 import { RpcLink } from "./rpc-link.ts";
 
@@ -58,4 +58,34 @@ test("a client that reaches only its load balancer returns to it before the node
   link.close();
   expect(streams.length).toBeGreaterThan(5);
   expect(longestSilenceMs).toBeLessThan(TTL_MS + GRACE_MS);
+});
+
+test("a namespace that holds all answers of a node is told so, and other namespaces are still answered", async () => {
+  const [control, outcomes] = [streamTo(true), new Map<string, string>()];
+  const write = (bytes: Buffer): boolean => {
+    const up = decodeBinary(CallUp, bytes);
+    if (up.ok) outcomes.set(up.value.requestId, up.value.failure?.code ?? "answered");
+    return true;
+  };
+  const data = () => Object.assign(new PassThrough(), { write }) as unknown as ByteStream;
+  const link = new RpcLink({
+    servers: ["a:1"],
+    region: "global",
+    connect: (address) => ({ address, control: () => control, data, close: () => {} }),
+    requests: () => async () => ok({ frames: new PassThrough({ objectMode: true }) }),
+    namespaceOf: ({ requestId }) => requestId.split(" ")[0],
+    timers: new ManualTime(),
+    random: new Prng(1),
+    logger: new MemoryLogger(),
+  });
+  await link.register(sampleNode(1), new AbortController().signal);
+  for (const requestId of [...Array.from({ length: 400 }, (_, index) => `greedy ${index}`), "modest"])
+    control.emit("data", encodeBinary(NodeDown, empty(NodeDown, { open: empty(OpenRequest, { requestId }) })));
+  await until("the other namespace has an answer", () => outcomes.has("modest"));
+  expect(["greedy 255", "greedy 256", "modest"].map((id) => outcomes.get(id))).toEqual([
+    "answered",
+    "too_many",
+    "answered",
+  ]);
+  link.close();
 });

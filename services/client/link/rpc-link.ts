@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import { type AgentShare } from "#core/api";
+import { type AgentShare, CallerQuota } from "#core/api";
 import {
   err,
   type Failure,
@@ -38,6 +38,13 @@ const RECONNECT_FIRST_MS = 250;
 const RECONNECT_MAX_MS = 15_000;
 /** The maximum number of requests from servers that this node answers at the same time. */
 const ANSWERS_AT_ONCE_MAX = 256;
+/** Further answers for namespaces that have few, so that one team cannot keep the others from their logs. */
+const ANSWERS_RESERVE = { each: 8, all: 64 };
+/** The maximum number of refusals that are being sent. Further requests are ignored, and the server stops waiting. */
+const REFUSALS_AT_ONCE_MAX = 64;
+const BUSY = err("too_many", "this node is answering too many requests", {
+  hint: "close some of the logs and files that you follow on it",
+});
 
 type ServerConnections = Pick<Connections, "address" | "control" | "data" | "close">;
 
@@ -51,6 +58,8 @@ export interface RpcLinkOptions {
   readonly introductionToken?: (node: Node) => Result<string> | Promise<Result<string>>;
   /** Answers the requests from servers. Returns undefined until the node is open. */
   readonly requests: () => NodeRequests | undefined;
+  /** Returns the namespace that a request concerns, if there is one. */
+  readonly namespaceOf?: (open: OpenRequest) => string | undefined;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
@@ -73,7 +82,8 @@ export class RpcLink implements ServerLink {
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
   #failures = 0;
-  #answers = 0;
+  readonly #answers = new CallerQuota(ANSWERS_AT_ONCE_MAX, ANSWERS_AT_ONCE_MAX, ANSWERS_RESERVE);
+  #refusals = 0;
   #trouble: string | undefined = "no server has answered yet";
 
   constructor(options: RpcLinkOptions) {
@@ -205,11 +215,16 @@ export class RpcLink implements ServerLink {
 
   async #fulfil(open: OpenRequest): Promise<void> {
     const requests = this.#options.requests();
-    // If the node is already answering too many requests, it ignores this one. The server will stop waiting by itself.
-    if (!requests || !this.#connections || this.#answers >= ANSWERS_AT_ONCE_MAX) return;
-    this.#answers++;
-    await answerCall(this.#connections.data(methods.nodeCall), open, requests);
-    this.#answers--;
+    if (!requests || !this.#connections) return;
+    const namespace = this.#options.namespaceOf?.(open) ?? "";
+    if (this.#answers.take(namespace)) {
+      await answerCall(this.#connections.data(methods.nodeCall), open, requests);
+      this.#answers.release(namespace);
+    } else if (this.#refusals < REFUSALS_AT_ONCE_MAX) {
+      this.#refusals++;
+      await answerCall(this.#connections.data(methods.nodeCall), open, () => Promise.resolve(BUSY));
+      this.#refusals--;
+    }
   }
 
   async #startWatch(): Promise<void> {

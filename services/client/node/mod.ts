@@ -2,7 +2,7 @@
 export { ClientNode, type LeaveOptions } from "./client-node.ts";
 export { type ClientConfig, defaultGarbage } from "./config.ts";
 export { reapLeftovers, stopTasks } from "./leftovers.ts";
-export { answerRequest } from "./requests.ts";
+export { answeringFor, answerRequest } from "./requests.ts";
 export { Presence } from "./presence.ts";
 export { StatusReporter } from "./reporter.ts";
 export { HostSampler } from "./host-stats.ts";

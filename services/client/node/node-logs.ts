@@ -78,6 +78,11 @@ export class NodeLogs {
     );
   }
 
+  /** Returns the namespace of an allocation that is on this node, or whose logs were kept. */
+  namespaceOf(allocId: string): string | undefined {
+    return this.#find(allocId)?.allocation.namespace;
+  }
+
   /** Call this before the files of an allocation are removed. */
   async keep(allocId: string): Promise<void> {
     const found = this.#find(allocId);

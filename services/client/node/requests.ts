@@ -12,6 +12,7 @@ import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, Op
 import type { Struct } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { AllocFiles, StreamRequest } from "#client/files";
+import type { RpcLinkOptions } from "#client/link";
 import type { ClientNode } from "./client-node.ts";
 
 const FRAME_BYTES = 64 * 1024;
@@ -65,6 +66,28 @@ export async function answerRequest(
   if (!file) return err("not_built", "this client does not know the server's request", { hint: "upgrade its agent" });
   const files = commands.files(file.allocId);
   return files.ok ? answerFile(files.value, open, file, signal) : files;
+}
+
+/** Returns the options with which a link answers for a node. `current` returns undefined until the node is open. */
+export function answeringFor(current: () => ClientNode | undefined): Pick<RpcLinkOptions, "requests" | "namespaceOf"> {
+  return {
+    requests() {
+      const node = current();
+      return node && answerRequest.bind(undefined, node);
+    },
+    namespaceOf(open) {
+      const node = current();
+      return node && namespaceOfRequest(node, open);
+    },
+  };
+}
+
+/** Returns the namespace that a request concerns. A request about the node itself has none. */
+function namespaceOfRequest({ logs }: ClientNode, open: OpenRequest): string | undefined {
+  const file = open.logs ?? open.listFolder ?? open.statFile ?? open.readFile ?? open.streamFile;
+  const action = open.exec ?? open.restart ?? open.signal ?? open.pause ?? open.renderTemplates;
+  const target = file ?? action ?? open.checks ?? open.proxies ?? open.usage ?? open.templates;
+  return target ? logs.namespaceOf(target.allocId) : open.logPages?.namespace;
 }
 
 function answerLogs({ logs }: ClientNode, request: LogsRequest, signal: AbortSignal): Answer {

@@ -1,5 +1,6 @@
 import { PassThrough, type Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { CallerQuota } from "#core/api";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
 import { type AnswerFrame, commandChannels, type CommandInput, type CommandRequest, type NodeAnswer } from "#core/rpc";
 import type { AllocRunner } from "#client/alloc";
@@ -7,6 +8,8 @@ import type { ExecSession } from "#client/driver/contract";
 
 /** The maximum number of commands that users may run on one node at the same time. */
 const COMMANDS_MAX = 64;
+/** Further commands for namespaces that run few, so that one team cannot keep the others out of their tasks. */
+const COMMANDS_RESERVE = { each: 4, all: 32 };
 /** The interval at which a command checks that its task still runs. */
 const TASK_CHECK_MS = 1000;
 
@@ -20,7 +23,7 @@ export interface TaskCommandsOptions {
 /** Runs the commands of `alloc exec` and `job action`. A command never outlives its caller or its task. */
 export class TaskCommands {
   readonly #options: TaskCommandsOptions;
-  readonly #running = new Set<AbortController>();
+  readonly #running = new CallerQuota(COMMANDS_MAX, COMMANDS_MAX, COMMANDS_RESERVE);
 
   constructor(options: TaskCommandsOptions) {
     this.#options = options;
@@ -34,7 +37,11 @@ export class TaskCommands {
     if (!live) return err("not_found", `task "${task}" is not running.`);
     const { driver, runId } = live;
     if (!driver.exec) return err("bad_request", `the driver ${driver.name} cannot run commands inside a task`);
-    const lifetime = this.#lifetime(caller, () => runner.liveTasks().some((each) => each.runId === runId));
+    const { namespace } = runner.allocation;
+    if (!this.#running.take(namespace))
+      return err("too_many", `${COMMANDS_MAX} commands already run on this node; end one of them first`);
+    const release = (): void => this.#running.release(namespace);
+    const lifetime = this.#lifetime(caller, release, () => runner.liveTasks().some((each) => each.runId === runId));
     const [command, terminal] = [request.command ?? [], request.terminal ?? undefined];
     const session = await driver.exec(runId, { command, terminal }, lifetime.signal);
     if (!session.ok) {
@@ -50,21 +57,18 @@ export class TaskCommands {
     if (caller.aborted) return err("cancelled", "the caller hung up");
     if (this.#options.isDisabled)
       return err("denied", "this node does not allow commands inside tasks: client.disable_remote_exec is set");
-    if (this.#running.size >= COMMANDS_MAX)
-      return err("too_many", `${COMMANDS_MAX} commands already run on this node; end one of them first`);
     return runner.hasTask(task) ? undefined : err("bad_request", `unknown task name "${task}"`);
   }
 
   /** Returns a controller that aborts when the caller is gone or the task has ended. */
-  #lifetime(caller: AbortSignal, isTaskRunning: () => boolean): AbortController {
+  #lifetime(caller: AbortSignal, ended: () => void, isTaskRunning: () => boolean): AbortController {
     const lifetime = new AbortController();
     const { signal } = lifetime;
     const check = (): void => {
       if (!signal.aborted && isTaskRunning()) this.#options.timers.after(TASK_CHECK_MS, check);
       else lifetime.abort();
     };
-    this.#running.add(lifetime);
-    signal.addEventListener("abort", () => this.#running.delete(lifetime));
+    signal.addEventListener("abort", ended);
     caller.addEventListener("abort", () => lifetime.abort());
     check();
     return lifetime;
