@@ -217,9 +217,10 @@ describe("folders that a task has filled", () => {
 
   /** Returns the largest number of calls to the file system that were waiting at the same time. */
   async function mostCallsDuring(work: Promise<unknown>): Promise<number> {
-    let [most, isDone] = [0, false];
-    void work.finally(() => (isDone = true));
-    while (!isDone) {
+    const ended = new AbortController();
+    let most = 0;
+    void work.finally(() => ended.abort());
+    while (!ended.signal.aborted) {
       most = Math.max(most, process.getActiveResourcesInfo().filter((kind) => kind.startsWith("FSReq")).length);
       await nextTurn();
     }

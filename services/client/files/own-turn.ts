@@ -1,12 +1,19 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { Semaphore } from "#core/base";
 
-let last: Promise<unknown> = Promise.resolve();
+/** All readers share this, as they share the event loop of the process. */
+const turns = new Semaphore(1);
 
 /**
  * Resolves in a turn of the event loop that no other caller gets. A task decides how many files its folders have, and its
  * owner how many requests read them. If all those requests worked in the same turn, the node would miss its heartbeats.
  */
-export function ownTurn(): Promise<unknown> {
-  last = last.then(() => nextTurn());
-  return last;
+export function ownTurn(): Promise<void> {
+  return new Promise((resolve) => {
+    turns.acquire(() =>
+      setImmediate(() => {
+        resolve();
+        turns.release();
+      }),
+    );
+  });
 }
