@@ -31,8 +31,8 @@ export class ConnectRegion {
   }
 
   async stop(): Promise<void> {
-    await this.machine.stop();
-    await Promise.all([this.consul.stop(), this.docker.stop()]);
+    // Some parts are missing if the start has failed.
+    await this.machine.stop().finally(() => Promise.all([this.consul?.stop(), this.docker?.stop()]));
   }
 
   allow(SourceName: string, DestinationName: string): Promise<unknown> {

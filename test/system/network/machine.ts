@@ -1,6 +1,6 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -174,8 +174,9 @@ export class Machine {
   async #powerOff(): Promise<void> {
     // There is no agent if its start has failed.
     await this.agent?.kill();
-    // The supervisor has changed its command line, so only its namespace shows that it belongs to this machine.
-    killOthersInNamespace(this.#holder);
+    // The command lines of the supervisor and of many tasks do not show that they belong to this machine.
+    const networks = networksOf(this.#holder);
+    await until("the processes of the machine have exited", () => killAllIn(networks, this.#holder) === 0);
     killStrays(this.folder);
     this.#holder.kill("SIGKILL");
   }
@@ -203,18 +204,27 @@ export class Machine {
   }
 }
 
-/** Kills the other processes in the network namespace of a process. */
-function killOthersInNamespace(holder: ChildProcess): void {
-  const namespaceOf = (pid: unknown): string => readlinkSync(`/proc/${String(pid)}/ns/net`);
-  const namespace = namespaceOf(holder.pid);
-  if (namespace === namespaceOf("self")) throw new Error("the machine has no network namespace of its own");
-  for (const pid of readdirSync("/proc").map(Number)) {
-    try {
-      if (pid !== holder.pid && namespaceOf(pid) === namespace) process.kill(pid, "SIGKILL");
-    } catch {
-      // The entry is not a process, or the process has exited in the meantime.
-    }
-  }
+/** Returns the inodes of the network namespaces of a machine: its own, and those that it has created for allocations. */
+function networksOf({ pid }: ChildProcess): Set<number> {
+  const named = `/proc/${pid}/root/run/netns`;
+  const paths = [`/proc/${pid}/ns/net`, ...readdirSync(named).map((name) => join(named, name))];
+  const networks = new Set(paths.flatMap((path) => statSync(path, { throwIfNoEntry: false })?.ino ?? []));
+  if (networks.has(statSync("/proc/self/ns/net").ino)) throw new Error("the machine has no network of its own");
+  return networks;
+}
+
+/** Kills the processes in these network namespaces except one, and returns their number. */
+function killAllIn(networks: ReadonlySet<number>, spared: ChildProcess): number {
+  return readdirSync("/proc")
+    .map(Number)
+    .filter((pid) => {
+      try {
+        return pid !== spared.pid && networks.has(statSync(`/proc/${pid}/ns/net`).ino) && process.kill(pid, "SIGKILL");
+      } catch {
+        // The entry is not a process, or the process has exited in the meantime.
+        return false;
+      }
+    }).length;
 }
 
 export function hostAddress({ AllocatedResources }: NetworkAlloc): string {
