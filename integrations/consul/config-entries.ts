@@ -31,6 +31,9 @@ export interface ServiceSplitter extends ConfigEntry {
   readonly Splits: readonly { readonly Weight: number; readonly Service?: string; readonly ServiceSubset?: string }[];
 }
 
+/** The kinds of entries that only operators may write. */
+const operatorKinds = new Set(["proxy-defaults", "ingress-gateway", "terminating-gateway"]);
+
 export function entryQuery(kind: string, name: string): BlockingQuery {
   return { path: `/config/${part(kind)}/${part(name)}`, by: "index", needs: `service:read on ${JSON.stringify(name)}` };
 }
@@ -55,7 +58,7 @@ export async function writeEntry(transport: Transport, entry: ConfigEntry, modif
     path: "/config",
     query: { cas: String(modifyIndex) },
     body,
-    needs: entry.Kind === "proxy-defaults" ? "operator:write" : `service:write on ${JSON.stringify(entry.Name)}`,
+    needs: operatorKinds.has(entry.Kind) ? "operator:write" : `service:write on ${JSON.stringify(entry.Name)}`,
   } as const;
   const answer = await transport.send(request);
   if (!answer.ok) return answer;

@@ -7,6 +7,7 @@ import { type AgentDescription, factsOf } from "./agent-facts.ts";
 import { deregisterService, registerService, updateTtl } from "./agent-services.ts";
 import type { BlockingQuery } from "./blocking-query.ts";
 import { callExisting, callVoid, part, requestOf } from "./call.ts";
+import { type ConfigEntry, readEntry, writeEntry } from "./config-entries.ts";
 import { featuresOf } from "./features.ts";
 import { withoutUnknownFields } from "./fields.ts";
 import { isValidToken, logIn, type LoginToken, logOut, type ReadMode } from "./login.ts";
@@ -131,8 +132,12 @@ export class LocalAgent {
     return this.#watches.watch({ ...blockingQuery, query, token: access.token }, observer, owner);
   }
 
-  writeEntry(entry: object, access: Access): Promise<Result<void>> {
-    return callVoid(this.#with(access), { method: "PUT", path: "/config", body: entry, needs: "operator:write" });
+  readEntry(kind: string, name: string, access: Access): Promise<Result<ConfigEntry | null>> {
+    return readEntry(this.#with(access), kind, name);
+  }
+
+  writeEntry(entry: Pick<ConfigEntry, "Kind" | "Name">, modifyIndex: number, access: Access): Promise<Result<void>> {
+    return writeEntry(this.#with(access), entry, modifyIndex);
   }
 
   connect(): Socket {

@@ -37,6 +37,14 @@ export interface IssuedToken {
   readonly ttlMs: number | undefined;
 }
 
+/** The fields that all configuration entries have. */
+interface ConsulEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  readonly ModifyIndex?: number;
+}
+
 /** The requests to one Consul agent. */
 export interface ConsulApi {
   describe(): Promise<Result<ConsulFacts>>;
@@ -59,7 +67,9 @@ export interface ConsulApi {
    * Watches a query. `owner` is the ID of an allocation. The connections to Consul are shared equally among the owners.
    */
   watch(query: ConsulQuery, access: Access, observer: ConsulObserver, owner: string): Disposable;
-  writeEntry(entry: object, access: Access): Promise<Result<unknown>>;
+  readEntry(kind: string, name: string, access: Access): Promise<Result<ConsulEntry | null>>;
+  /** Fails with `conflict` unless the entry still has this index. An entry that does not exist has the index 0. */
+  writeEntry(entry: ConsulEntry, modifyIndex: number, access: Access): Promise<Result<unknown>>;
   /** Opens a connection on which plain HTTP can be sent to the Consul agent. No token is added. */
   connect(): Duplex;
   close(): void;

@@ -3,13 +3,25 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { readAdmissionRules, RuleInput, violationsOf } from "#core/admission-rules";
 import { orThrow } from "#core/base";
-import { Namespace, Service } from "#core/model";
+import { ConsulConnect, ConsulGateway, ConsulLinkedService, Namespace, Service, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
 import { checkout, sampleGroup, sampleJob, sampleTask } from "#test/support";
 
 const guide = readFileSync(join(checkout, "docs/consul.md"), "utf8");
 const policy = /```hcl\n# services.policy.hcl\n(.*?)```/s.exec(guide)?.[1] ?? "";
 const requester = { kind: "token", name: "ada", roles: [], policies: [], isManagement: false };
+
+function exitFor(name: string): Partial<Service> {
+  const gateway = empty(ConsulGateway, { terminating: { services: [empty(ConsulLinkedService, { name })] } });
+  return { name: "shop-exit", connect: empty(ConsulConnect, { gateway }) };
+}
+
+function violatedBy(group: TaskGroup): unknown[] {
+  const job = sampleJob({ taskGroups: [group] });
+  const change = { operation: "register", job, previous: job } as const;
+  const input = new RuleInput(change, empty(Namespace, { name: "shop" }), requester);
+  return violationsOf(orThrow(readAdmissionRules(policy, "services.policy.hcl")), input).map(({ rule }) => rule);
+}
 
 test.each([
   [{ name: "shop-web" }, []],
@@ -20,14 +32,14 @@ test.each([
   [{ name: "shop-web", address: "${meta.loopback}" }, ["no-service-address"]],
 ])("the policy in docs/consul.md finds that the service %j violates %j", (service, expected) => {
   const services = [empty(Service, service)];
-  const rules = orThrow(readAdmissionRules(policy, "services.policy.hcl"));
-  for (const group of [sampleGroup({ services }), sampleGroup({ tasks: [sampleTask({ services })] })]) {
-    const job = sampleJob({ taskGroups: [group] });
-    const input = new RuleInput(
-      { operation: "register", job, previous: job },
-      empty(Namespace, { name: "shop" }),
-      requester,
-    );
-    expect(violationsOf(rules, input).map(({ rule }) => rule)).toEqual(expected);
-  }
+  for (const group of [sampleGroup({ services }), sampleGroup({ tasks: [sampleTask({ services })] })])
+    expect(violatedBy(group)).toEqual(expected);
+});
+
+test.each([
+  ["shop-db", []],
+  ["vault", ["own-terminated-services"]],
+  ["*", ["own-terminated-services"]],
+])("the policy finds that a terminating gateway for %s violates %j", (name, expected) => {
+  expect(violatedBy(sampleGroup({ services: [empty(Service, exitFor(name))] }))).toEqual(expected);
 });
