@@ -1,6 +1,7 @@
 import type { CelInput } from "@bufbuild/cel";
 import type { JobChange, Requester } from "#core/admission";
 import { assert } from "#core/base";
+import { withCompletedProxies } from "#core/connect";
 import { jobDiff } from "#core/diff";
 import { Job, JobDiff, Namespace, Task, TaskGroup } from "#core/model";
 import type { AdmissionRule } from "./rules.ts";
@@ -15,6 +16,8 @@ export interface Subject {
 /** Provides the variables of rules. Each is computed when the first rule needs it. */
 export class RuleInput {
   readonly #change: JobChange;
+  readonly #job: Job;
+  readonly #previous: Job | undefined;
   readonly #namespace: Namespace;
   readonly #requester: Requester;
   readonly #guarded = new View(false);
@@ -23,12 +26,14 @@ export class RuleInput {
 
   constructor(change: JobChange, namespace: Namespace, requester: Requester) {
     this.#change = change;
+    this.#job = withCompletedProxies(change.job);
+    this.#previous = change.previous && withCompletedProxies(change.previous);
     this.#namespace = namespace;
     this.#requester = requester;
   }
 
   subjects({ each }: AdmissionRule): Subject[] {
-    const groups = this.#change.job.taskGroups ?? [];
+    const groups = this.#job.taskGroups ?? [];
     if (each === "task") return groups.flatMap((group) => (group.tasks ?? []).map((task) => ({ group, task })));
     return each === "group" ? groups.map((group) => ({ group })) : [{}];
   }
@@ -36,10 +41,10 @@ export class RuleInput {
   variable(name: string, { allowsInterpolation }: AdmissionRule, { group, task }: Subject): CelInput {
     const { job, previous, operation } = this.#change;
     const view = allowsInterpolation ? this.#asWritten : this.#guarded;
-    if (name === "job") return view.of(Job, job);
+    if (name === "job") return view.of(Job, this.#job);
     if (name === "group") return view.of(TaskGroup, group);
     if (name === "task") return view.of(Task, task);
-    if (name === "previous") return this.#asWritten.of(Job, previous);
+    if (name === "previous") return this.#asWritten.of(Job, this.#previous);
     if (name === "diff") return this.#asWritten.of(JobDiff, (this.#diff ??= jobDiff(previous ?? null, job, null)));
     if (name === "ns") return this.#asWritten.of(Namespace, this.#namespace);
     if (name === "operation") return operation;

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { examplePolicy, type Violation, violationText, withPlaces } from "#core/admission";
 import { readAdmissionRules, RuleInput, violationsOf } from "#core/admission-rules";
 import { orThrow } from "#core/base";
+import { parseJobFile, validateJob } from "#core/jobspec";
 import { type Job, Namespace, type Task } from "#core/model";
 import { empty } from "#core/schema";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
@@ -54,6 +55,26 @@ test.each([
 
 test("the example cannot be evaded with another driver", () => {
   expect(violations(examplePolicy, { driver: "raw_exec" })).toMatchObject([{ rule: "containers-only" }]);
+});
+
+const ownImage = `sidecar_task {\nconfig { image = "${image}" }\n}`;
+const transparent = (uid: string) => `proxy {\ntransparent_proxy { uid = "${uid}" }\n}`;
+
+test.each([
+  ["task.Config.network_mode == 'host'", "host", "", ownImage],
+  ["task.Config.network_mode == 'host'", "host", "", ""],
+  ["task.Config.network_mode == ''", "bridge", "", ownImage],
+  ["task.User == '0:65534' && task.Driver == 'docker'", "bridge", transparent("0"), ""],
+  ["task.User == ''", "bridge", transparent(""), ""],
+  ["task.User == '' && task.Env.ENVOY_UID == '0'", "bridge", transparent("0"), ownImage],
+  ["task.User == '0:65534'", "bridge", transparent("0"), 'sidecar_task { driver = "envoy" }'],
+])("a rule sees that %s for a proxy in %s mode with %j and %j", (condition, mode, proxy, sidecarTask) => {
+  const service = `service {\nname = "web"\nport = "80"\nconnect {\nsidecar_service {\n${proxy}\n}\n${sidecarTask}\n}\n}`;
+  const group = `group "g" {\nnetwork { mode = "${mode}" }\n${service}\ntask "t" { driver = "exec" }\n}`;
+  const { job } = validateJob(parseJobFile(`job "j" {\n${group}\n}`).job!, { newId: () => "id" });
+  const input = new RuleInput({ operation: "register", job, previous: undefined }, prod, requester);
+  const rules = orThrow(readAdmissionRules(rule(`!(${condition})`, `when = "task.Name != 't'"`), "p.hcl"));
+  expect(violationsOf(rules, input)).toMatchObject([{ task: "connect-proxy-web", message: "No." }]);
 });
 
 test.each<[string, Partial<Task>]>([

@@ -2,6 +2,6 @@
 export { adminPlaceOf, type ConnectFrom, proxyDefinition } from "./definition.ts";
 export { type GatewayEntry, gatewayEntries } from "./entries.ts";
 export { type Redirection, redirectionOf } from "./redirection.ts";
-export { chooseEnvoyDriver, ENVOY_IMAGE, withEnvoyDriver } from "./tasks.ts";
+export { chooseEnvoyDriver, ENVOY_IMAGE, withCompletedProxies, withEnvoyDriver } from "./tasks.ts";
 export { connectVariables } from "./variables.ts";
 export { proxyPortOf } from "./ports.ts";

@@ -4,6 +4,7 @@ import {
   envoyArguments,
   type GroupProxy,
   imageMetaOf,
+  type Job,
   type Node,
   proxiesIn,
   takesAnyEnvoy,
@@ -30,31 +31,54 @@ export function chooseEnvoyDriver(group: TaskGroup, { drivers, meta }: Node): st
 
 /** Returns the group as the node runs it. `driver` runs the proxies whose job leaves the choice to the node. */
 export function withEnvoyDriver(group: TaskGroup, driver: string, node: Node): TaskGroup {
-  const proxies = new Map(proxiesIn(group).map((proxy) => [proxy.task, proxy]));
-  const adapted = (proxy: GroupProxy): Task => {
-    const { task } = proxy;
-    if (driver === ENVOY_DRIVER && takesAnyEnvoy(task))
-      return withUser({ ...task, driver, config: { args: envoyArguments } }, proxy);
-    return withUser(isContainer(task) ? asContainer(task, group, node) : task, proxy);
-  };
-  const tasks = (group.tasks ?? []).map((task) => {
-    const proxy = proxies.get(task);
-    return proxy ? adapted(proxy) : task;
-  });
-  return { ...group, tasks };
+  return mapProxies(group, (proxy) =>
+    driver === ENVOY_DRIVER && takesAnyEnvoy(proxy.task) ? asBinary(proxy) : withImage(completed(proxy, group), node),
+  );
+}
+
+/**
+ * Returns a job with the settings that nodes will add to its proxies, so that admission policies see what will run. A
+ * proxy that may run as a container or as the node's binary appears as a container, with the user that its job chose.
+ */
+export function withCompletedProxies(job: Job): Job {
+  const complete = (group: TaskGroup): TaskGroup =>
+    mapProxies(group, (proxy) => {
+      const choosesUser = takesAnyEnvoy(proxy.task) && proxyBlockOf(proxy.service).transparentProxy?.uid;
+      return { ...completed(proxy, group), ...(choosesUser && { user: asBinary(proxy).user }) };
+    });
+  return { ...job, taskGroups: job.taskGroups?.map(complete) ?? null };
+}
+
+function mapProxies(group: TaskGroup, adapt: (proxy: GroupProxy) => Task): TaskGroup {
+  const adapted = new Map(proxiesIn(group).map((proxy) => [proxy.task, adapt(proxy)]));
+  return { ...group, tasks: (group.tasks ?? []).map((task) => adapted.get(task) ?? task) };
+}
+
+function asBinary(proxy: GroupProxy): Task {
+  return withUser({ ...proxy.task, driver: ENVOY_DRIVER, config: { args: envoyArguments } }, proxy);
+}
+
+/** Adds the settings that are the same on every node. */
+function completed(proxy: GroupProxy, group: TaskGroup): Task {
+  return withUser(isContainer(proxy.task) ? asContainer(proxy.task, group) : proxy.task, proxy);
 }
 
 function isContainer({ driver }: Task): boolean {
   return driver === "docker" || driver === "podman";
 }
 
-function asContainer(task: Task, group: TaskGroup, { meta }: Node): Task {
-  const key = imageMetaOf(task);
-  // The image is read from the node's metadata here, because its name may itself contain a reference such as
-  // `${NOMAD_envoy_version}`, and interpolation is not recursive.
-  const image = key === undefined ? {} : { image: meta?.[key] ?? "" };
-  const config = { ...(!hasOwnNetwork(group) && { network_mode: "host" }), ...task.config, ...image };
+function asContainer(task: Task, group: TaskGroup): Task {
+  const config = { ...(!hasOwnNetwork(group) && { network_mode: "host" }), ...task.config };
   return { ...task, config, env: { NOMAD_envoy_version: ENVOY_VERSION, ...task.env } };
+}
+
+/**
+ * The image is read from the node's metadata here, because its name may itself contain a reference such as
+ * `${NOMAD_envoy_version}`, and interpolation is not recursive.
+ */
+function withImage(task: Task, { meta }: Node): Task {
+  const key = isContainer(task) ? imageMetaOf(task) : undefined;
+  return key === undefined ? task : { ...task, config: { ...task.config, image: meta?.[key] ?? "" } };
 }
 
 /** Makes a transparent proxy run as the user whose connections are not redirected. */

@@ -30,7 +30,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   jobspec: [...nounsOnWire, "hcl", "leases"],
   audit: ["base"],
   admission: nouns,
-  "admission-rules": [...nounsOnWire, "admission", "diff", "drivers", "hcl"],
+  "admission-rules": [...nounsOnWire, "admission", "connect", "diff", "drivers", "hcl"],
   config: [...nouns, "hcl"],
   telemetry: ["base", "values", "config"],
   template: ["base", "values"],
