@@ -42,6 +42,7 @@ export function openNativeMesh(
     diskRefusal: () => disk.refusal,
     cipher: keyring,
     clock,
+    timers,
     random,
     region,
     certificateLifeMs: certificateLifeMs(settings),

@@ -54,11 +54,11 @@ export function proxiesOf(store: Store, namespace: string, name: string, selects
 
 /** Whether a registered service has sidecars, or a terminating gateway that serves it. */
 export function isInMesh(store: Store, namespace: string, name: string): boolean {
-  return roleOfService(store, namespace, name) === "proxy" || terminatingGatewaysOf(store, namespace, name).length > 0;
+  return store.services.meshRoleOf(namespace, name) === "proxy" || terminatingGatewaysOf(store, namespace, name).length > 0;
 }
 
 function terminatingGatewaysOf(store: Store, namespace: string, name: string): string[] {
-  const names = [name, ...(roleOfService(store, namespace, name) === "outsider" ? ["*"] : [])];
+  const names = [name, ...(store.services.meshRoleOf(namespace, name) === "outsider" ? ["*"] : [])];
   const referrers = names.flatMap((each) => [...store.mesh.referringTo(namespace, each)]);
   return [...new Set(referrers.filter(({ kind }) => kind === "terminating-gateway").map((each) => each.name))];
 }
@@ -95,10 +95,11 @@ export function servedServices(
   const watch: WatchKey[] = [];
   const expand = (written: string, named: readonly { Name: string }[], role: Role): string[] => {
     if (written !== "*") return [written];
-    watch.push(watchKey.table(SERVICES));
+    watch.push(watchKey.meshRoles(entries.namespace));
     const all = [...store.services.all(entries.namespace)].map(({ name }) => name);
     return all.filter(
-      (name) => !named.some((each) => each.Name === name) && roleOfService(store, entries.namespace, name) === role,
+      (name) =>
+        !named.some((each) => each.Name === name) && store.services.meshRoleOf(entries.namespace, name) === role,
     );
   };
   const listeners = kind === "ingress-gateway" ? entries.get(kind, gateway)?.Listeners : undefined;
@@ -134,30 +135,19 @@ export function destinationsFor(store: Store, entries: Entries, caller: string):
   };
   const named = [...store.mesh.entries.values(rowKey(namespace, "service-intentions", ""))];
   const registered = mayCall(ANY_SOURCE) ? [...store.services.all(namespace)] : undefined;
-  const members = (registered ?? []).filter(({ name }) => roleOfService(store, namespace, name) === "proxy");
+  const members = (registered ?? []).filter(({ name }) => store.services.meshRoleOf(namespace, name) === "proxy");
   const names = new Set([...named, ...members].map(({ name }) => name));
   return {
     value: [...names].filter((name) => name !== ANY_SOURCE && mayCall(name)).slice(0, DESTINATIONS_MAX),
     watch: [
       watchKey.row("mesh_entries", "service-intentions", namespace),
-      ...(registered ? [watchKey.table(SERVICES)] : []),
+      ...(registered ? [watchKey.meshRoles(namespace)] : []),
     ],
   };
 }
 
 function roleOf({ mesh }: RegisteredService): Role {
   return mesh?.kind ?? "outsider";
-}
-
-/**
- * Returns the role of a service, judging by only one of its instances. Otherwise, expanding a wildcard would have to
- * visit every instance in the namespace.
- */
-function roleOfService(store: Store, namespace: string, name: string): Role | undefined {
-  const [slot] = store.services.get(namespace, name)?.slots ?? [];
-  const service =
-    slot === undefined ? undefined : servicesAt(store.allocations, slot).find((each) => each.name === name);
-  return service && roleOf(service);
 }
 
 function instancesWith(role: Role, store: Store, namespace: string, name: string): MeshInstance[] {

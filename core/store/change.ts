@@ -52,6 +52,8 @@ export interface RowChange {
   readonly jobId?: string | undefined;
   /** Set only for a service: the slot of the changed allocation, and all its services before and after the change. */
   readonly services?: { readonly slot: number } & Readonly<Record<"before" | "after", readonly RegisteredService[]>>;
+  /** Set only for a service: whether `ServiceTable.meshRoleOf` has changed for it. */
+  readonly changesMeshRole?: boolean;
 }
 
 /**

@@ -28,6 +28,9 @@ export interface ServiceSummary {
 interface Summary extends ServiceSummary {
   readonly tags: Map<string, number>;
   readonly slots: Set<number>;
+  /** The number of instances with a sidecar, and of those that are outside the mesh. */
+  sidecars: number;
+  outsiders: number;
   modifyIndex: number;
 }
 
@@ -63,6 +66,13 @@ export class ServiceTable {
     return this.#summaries.values(namespace === undefined ? "" : rowKey(namespace, ""));
   }
 
+  /** Returns the part that a service plays in the native mesh. One instance with a sidecar makes it a member. */
+  meshRoleOf(namespace: string, name: string): "proxy" | "outsider" | undefined {
+    const { sidecars = 0, outsiders = 0 } = this.#summaries.get(rowKey(namespace, name)) ?? {};
+    if (sidecars > 0) return "proxy";
+    return outsiders > 0 ? "outsider" : undefined;
+  }
+
   /**
    * Replaces the services that an allocation offers, as part of the log entry at `index`. If the encoded services are
    * too large to be stored, nothing changes.
@@ -82,6 +92,7 @@ export class ServiceTable {
 
   #write(slot: number, { before, services, bytes }: Change, index: number): void {
     const { namespace, id: jobId } = this.#allocations.jobAt(slot);
+    const roles = new Map([...before, ...services].map(({ name }) => [name, this.meshRoleOf(namespace, name)]));
     const names = this.#replace(namespace, slot, before, services, index);
     if (names.length > 0) this.#allocations.setPart("services", slot, bytes);
     for (const id of names)
@@ -92,6 +103,7 @@ export class ServiceTable {
         kind: "upsert",
         jobId,
         services: { slot, before, after: services },
+        changesMeshRole: roles.get(id) !== this.meshRoleOf(namespace, id),
       });
   }
 
@@ -117,12 +129,22 @@ export class ServiceTable {
     return names;
   }
 
-  #count(namespace: string, { name, tags }: RegisteredService, change: 1 | -1, index: number): void {
+  #count(namespace: string, { name, tags, mesh }: RegisteredService, change: 1 | -1, index: number): void {
     const key = rowKey(namespace, name);
     const known = this.#summaries.get(key);
-    const summary = known ?? { namespace, name, tags: new Map(), slots: new Set(), modifyIndex: 0 };
+    const summary = known ?? {
+      namespace,
+      name,
+      tags: new Map(),
+      slots: new Set(),
+      sidecars: 0,
+      outsiders: 0,
+      modifyIndex: 0,
+    };
     if (!known) this.#summaries.set(key, summary);
     summary.modifyIndex = Math.max(summary.modifyIndex, index);
+    if (!mesh) summary.outsiders += change;
+    else if (mesh.kind === "proxy") summary.sidecars += change;
     for (const tag of new Set(tags)) {
       const count = (summary.tags.get(tag) ?? 0) + change;
       if (count === 0) summary.tags.delete(tag);

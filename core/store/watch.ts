@@ -22,6 +22,7 @@ export const watchKey = {
   evaluationsOfJob: (namespace: string, jobId: string): WatchKey => rowKey("evals/job", namespace, jobId),
   deploymentsOfJob: (namespace: string, jobId: string): WatchKey => rowKey("deployments/job", namespace, jobId),
   servicesOfJob: (namespace: string, jobId: string): WatchKey => rowKey("services/job", namespace, jobId),
+  meshRoles: (namespace: string): WatchKey => rowKey("services/roles", namespace),
 } as const;
 
 /** Returns the name of the table whose changes wake the waiters of a key. */
@@ -117,6 +118,11 @@ export class Watches {
     for (const wake of woken) wake();
   }
 
+  /** Wakes the waiters of a key although the state has not changed. */
+  wake(key: WatchKey): void {
+    for (const wake of new Set(this.#waiters.get(key))) wake();
+  }
+
   /** Wakes every waiter, because a snapshot has replaced the whole state. */
   notifyAll(): void {
     for (const wake of new Set([...this.#waiters.values()].flatMap((waiters) => [...waiters]))) wake();
@@ -159,12 +165,13 @@ function kindOf(key: WatchKey): string {
   return rest.length === 0 ? kind : rowKey(kind, "");
 }
 
-function addRowKeys(keys: Set<WatchKey>, { table, id, namespace, jobId }: RowChange): void {
+function addRowKeys(keys: Set<WatchKey>, { table, id, namespace, jobId, changesMeshRole }: RowChange): void {
   keys.add(watchKey.table(table));
   keys.add(watchKey.row(table, id, namespace));
   if (table === "evals") keys.add(watchKey.evaluationsOfJob(namespace, jobId ?? ""));
   if (table === "deployments") keys.add(watchKey.deploymentsOfJob(namespace, jobId ?? ""));
   if (table === "service_registrations") keys.add(watchKey.servicesOfJob(namespace, jobId ?? ""));
+  if (changesMeshRole) keys.add(watchKey.meshRoles(namespace ?? ""));
 }
 
 function addAllocationKeys(

@@ -1,21 +1,23 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
+import { type Clock, err, type Logger, ok, orThrow, Prng, type Result, type Timers } from "#core/base";
 import { offeredServices } from "#core/discovery";
 import type { Command } from "#core/fsm";
 import type { ProxyDefinition, SidecarDefinition } from "#core/mesh";
 import {
   ConsulConnect,
   ConsulSidecarService,
+  EphemeralDisk,
   MeshCertificate,
   MeshSignRequest,
   MeshWatch,
   Namespace,
+  Resources,
   Service,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { readAllocation, Watches } from "#core/store";
+import { readAllocation, Watches, type WatchKey } from "#core/store";
 import { decodeJson, encodeJson } from "#core/wire";
 import { MeshExchange } from "#federation/mesh";
 import type { Regions } from "#federation/region";
@@ -25,9 +27,14 @@ import { FileWrapper, Keyring } from "#server/keyring";
 import { Mesh } from "#server/mesh";
 import { ManualTime } from "#test/clients";
 import { regionBook } from "./region-book.ts";
-import { sampleGroup, sampleJob, sampleNode } from "./samples.ts";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "./samples.ts";
 
 const logger: Logger = { log: () => undefined, child: () => logger };
+/** The node has room for 4,000 such groups. */
+const tiny = {
+  tasks: [sampleTask({ resources: empty(Resources, { cpu: 1, memoryMb: 1 }) })],
+  ephemeralDisk: empty(EphemeralDisk, { sizeMb: 1 }),
+};
 
 /** The server's and the node's parts of the native mesh in one process, with one node and a manual clock. */
 export class NativeRegion implements Disposable {
@@ -45,11 +52,13 @@ export class NativeRegion implements Disposable {
   rules = "shared";
   readonly #watches = new Watches();
   readonly #folder = mkdtempSync(join(tmpdir(), "drover-native-mesh-"));
+  readonly #timers: Timers;
   #signing: Promise<unknown> | undefined;
 
-  /** Regions that are federated need the same `time`. */
-  constructor(region = "global", time = new ManualTime(), regions?: Regions) {
+  /** Regions that are federated need the same `time`. With `pace`, the region follows that clock instead. */
+  constructor(region = "global", time = new ManualTime(), regions?: Regions, pace: Clock & Timers = time) {
     this.time = time;
+    this.#timers = pace;
     const { machine, store } = this.book;
     const apply = machine.apply.bind(machine);
     machine.apply = (index, bytes) => {
@@ -59,7 +68,7 @@ export class NativeRegion implements Disposable {
       return applied;
     };
     this.time.adjust(Date.now() - time.nowMs());
-    const common = { clock: this.time, timers: this.time, random: new Prng(1), region };
+    const common = { clock: pace, timers: pace, random: new Prng(1), region };
     const ports = {
       ...common,
       store: () => store,
@@ -89,7 +98,7 @@ export class NativeRegion implements Disposable {
     const { portLabel = "9000" } = known;
     const connect = empty(ConsulConnect, { sidecarService: empty(ConsulSidecarService, { port: portLabel }) });
     const service = empty(Service, { provider: "nomad", portLabel, connect, ...known });
-    const group = sampleGroup({ count: 1, services: [service] });
+    const group = sampleGroup({ ...tiny, services: [service] });
     this.#propose({ name: "namespacePut", payload: { namespace: empty(Namespace, { name: namespace }) } });
     book.register(sampleJob({ id, namespace, taskGroups: [group] }));
     book.run({ jobId: id, namespace });
@@ -152,13 +161,25 @@ export class NativeRegion implements Disposable {
       const answer = `[${items.join()}]`;
       if (items.length > 0) this.answers.push(answer);
       if (items.length > 0 || path.includes("index=0")) return ok(answer);
-      const isOver = await new Promise<boolean>((resolve) => {
-        this.#watches.park(watch, () => resolve(false));
-        this.time.after(60_000, () => resolve(true));
-      });
-      if (isOver) return ok(answer);
+      if (!(await this.#change(watch, signal))) return ok(answer);
     }
     return err("unavailable", "no server answers");
+  }
+
+  /** Resolves to true when a key changes, and to false after a minute or when the request is given up. */
+  #change(keys: readonly WatchKey[], signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (hasChanged: boolean): void => {
+        leave();
+        timer.cancel();
+        signal.removeEventListener("abort", giveUp);
+        resolve(hasChanged);
+      };
+      const giveUp = (): void => end(false);
+      const leave = this.#watches.park(keys, () => end(true));
+      const timer = this.#timers.after(60_000, giveUp);
+      signal.addEventListener("abort", giveUp);
+    });
   }
 }
 

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from "node:crypto";
-import { backoffMs, type Result, Secret, Semaphore, type TimerHandle } from "#core/base";
+import { backoffMs, type Result, Secret, type TimerHandle } from "#core/base";
 import { MeshCertificate, MeshSignRequest } from "#core/model";
 import { decodeJson, encodeJson, parseJson } from "#core/wire";
 import type { Certificate } from "#integrations/envoy";
@@ -26,8 +26,8 @@ export class Leaves {
   readonly #ports: NativePorts;
   readonly #feed: Feed;
   readonly #leaves = new Map<string, Leaf>();
-  /** Requests are sent one at a time, so that one node cannot use up the servers' limit for signatures. */
-  readonly #turns = new Semaphore(1);
+  /** The last request of each namespace that has any under way. */
+  readonly #requests = new Map<string, Promise<unknown>>();
 
   constructor(ports: NativePorts, feed: Feed) {
     this.#ports = ports;
@@ -36,20 +36,30 @@ export class Leaves {
 
   follow(namespace: string, service: string, changed: () => void): Followed<Certificate> {
     const key = `${namespace}/${service}`;
-    const sign = (publicKey: string, signal: AbortSignal) => this.#sign({ namespace, service, publicKey }, signal);
+    const sign = (publicKey: string, signal: AbortSignal) =>
+      this.#signInTurn({ namespace, service, publicKey }, signal);
     const leaf = this.#leaves.get(key) ?? new Leaf(this.#ports, this.#feed, sign, () => this.#leaves.delete(key));
     this.#leaves.set(key, leaf);
     return leaf.shared.follow(changed);
   }
 
+  /**
+   * Sends the requests of a namespace one at a time, so that one node cannot take all its places at the server. They do
+   * not wait for those of other namespaces, which the server may hold back.
+   */
+  #signInTurn(request: MeshSignRequest, signal: AbortSignal): Promise<Result<MeshCertificate>> {
+    const { namespace } = request;
+    const signed = Promise.resolve(this.#requests.get(namespace)).then(() => this.#sign(request, signal));
+    this.#requests.set(namespace, signed);
+    return signed.finally(() => this.#requests.get(namespace) === signed && this.#requests.delete(namespace));
+  }
+
   async #sign(request: MeshSignRequest, signal: AbortSignal): Promise<Result<MeshCertificate>> {
-    await new Promise<void>((begin) => this.#turns.acquire(begin));
     const late = new AbortController();
     const timer = this.#ports.timers.after(SIGN_TIMEOUT_MS, () => late.abort());
     const body = encodeJson(MeshSignRequest, request);
     const answer = await this.#ports.post("/v1/mesh/ca/sign", body, AbortSignal.any([signal, late.signal]));
     timer.cancel();
-    this.#turns.release();
     const parsed = answer.ok ? parseJson(answer.value) : answer;
     return parsed.ok ? decodeJson(MeshCertificate, parsed.value) : parsed;
   }

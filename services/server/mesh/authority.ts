@@ -12,6 +12,7 @@ import { NodeRights, TRUST_DOMAIN } from "#core/native-mesh";
 import type { CertificateRequest } from "#core/template";
 import type { KeyUser } from "#server/keyring";
 import type { MeshPorts, Written } from "./ports.ts";
+import { SignatureTurns } from "./shares.ts";
 
 const DAY_MS = 86_400_000;
 /** The lifetime of a root certificate. A root is replaced halfway through its lifetime. */
@@ -20,11 +21,6 @@ const ROOT_LIFE_MS = 730 * DAY_MS;
 const BACKDATE_MS = 300_000;
 /** The maximum number of trusted roots. Each of them adds a certificate to every TLS handshake. */
 const ROOTS_MAX = 8;
-/**
- * The rate limit for signing. After a rotation, all nodes ask for certificates at once, and serving them all would
- * delay heartbeats. Nodes that are refused try again.
- */
-const SIGNATURES_PER_SECOND_MAX = 100;
 const KEY_CONTEXT = "mesh authority";
 
 interface Signer {
@@ -38,11 +34,12 @@ interface Signer {
  */
 export class Authority implements KeyUser {
   readonly #ports: MeshPorts;
+  readonly #turns: SignatureTurns;
   #upkeep: Promise<Result<unknown>> | undefined;
-  #signed = { second: 0, count: 0 };
 
   constructor(ports: MeshPorts) {
     this.#ports = ports;
+    this.#turns = new SignatureTurns(ports.timers);
   }
 
   async sign(nodeId: string, { namespace, service, publicKey }: MeshSignRequest): Promise<Result<MeshCertificate>> {
@@ -51,8 +48,14 @@ export class Authority implements KeyUser {
       return err("denied", "Permission denied", {
         hint: `the node runs no mesh service ${JSON.stringify(service)} in namespace ${JSON.stringify(namespace)}`,
       });
-    if (!this.#takeSignature())
-      return err("too_many", "the server is signing many certificates", { hint: "the node tries again by itself" });
+    if (!(await this.#turns.take(namespace)))
+      return err(
+        "too_many",
+        `many certificates of the namespace ${JSON.stringify(namespace)} are waiting to be signed`,
+        {
+          hint: "the node tries again by itself",
+        },
+      );
     if (!isPublicKey(publicKey))
       return err("bad_request", "the key must be a public P-256 key in PEM format", { field: "PublicKey" });
     const maintained = await (this.#upkeep ??= this.#maintain().finally(() => (this.#upkeep = undefined)));
@@ -107,12 +110,6 @@ export class Authority implements KeyUser {
     const signer = await this.#signerOf(row);
     const written = signer.ok ? await this.#write(row.roots, signer.value.keyPem, row) : signer;
     return written.ok ? ok(undefined) : written;
-  }
-
-  #takeSignature(): boolean {
-    const second = Math.floor(this.#ports.clock.monotonicMs() / 1000);
-    if (second !== this.#signed.second) this.#signed = { second, count: 0 };
-    return ++this.#signed.count <= SIGNATURES_PER_SECOND_MAX;
   }
 
   async #maintain(): Promise<Result<unknown>> {

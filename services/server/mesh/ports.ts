@@ -1,4 +1,4 @@
-import type { Clock, Random, Result } from "#core/base";
+import type { Clock, Random, Result, Timers } from "#core/base";
 import type { Command } from "#core/fsm";
 import type { MeshSubject } from "#core/model";
 import type { Store, Watches } from "#core/store";
@@ -18,6 +18,7 @@ export interface MeshPorts {
   readonly follow: (subject: MeshSubject) => Result<void>;
   readonly cipher: Cipher;
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly random: Random;
   readonly region: string;
   /** The certificate of a service is valid for this long. */

@@ -3,12 +3,16 @@ import type { MeshSubject } from "#core/model";
 import { isSharedSubject, NodeRights, readSubject, subjectKey, type SubjectName } from "#core/native-mesh";
 import { meshCopyKey, type WatchKey, watchKey } from "#core/store";
 import type { MeshPorts } from "./ports.ts";
+import { TimeShares } from "./shares.ts";
 
 /** The size limit of the cache, in characters. Each subject counts as its length plus `OVERHEAD`. */
 const CACHED_LENGTH_MAX = 64 * 1024 * 1024;
 const OVERHEAD = 1024;
 /** Once an answer exceeds this length, no more subjects are added. The node gets the rest with its next request. */
 const ANSWER_LENGTH = 4 * 1024 * 1024;
+/** A longer subject is refused, because the node would refuse the whole answer, with the news for other namespaces. */
+const SUBJECT_LENGTH_MAX = 16 * 1024 * 1024;
+const TOO_LONG = `a service has more than ${SUBJECT_LENGTH_MAX} characters of instances or routes; shorten its tags and metadata`;
 
 interface Content {
   /** A hash of the content, which stays valid after a change of leader or a restore. */
@@ -16,6 +20,13 @@ interface Content {
   /** The JSON members `Value` and `Error`, or one of them. */
   readonly member: string;
   readonly watch: readonly WatchKey[];
+}
+
+/** A subject whose content differs from the node's. */
+interface Item {
+  readonly position: number;
+  readonly namespace: string;
+  readonly content: Content;
 }
 
 /** The subjects that a node has in an outdated version, and the watch keys that signal further changes. */
@@ -31,15 +42,17 @@ export interface News {
 export class Subjects {
   readonly #ports: MeshPorts;
   readonly #cache = new Map<string, Content & { readonly forget: () => void }>();
+  readonly #time: TimeShares;
   #cachedLength = 0;
 
   constructor(ports: MeshPorts) {
     this.#ports = ports;
+    this.#time = new TimeShares(ports, (namespace) => ports.watches.wake(timeKey(namespace)));
   }
 
   newsFor(nodeId: string, subjects: readonly MeshSubject[]): News {
     const rights = new NodeRights(this.#ports.store(), nodeId);
-    return newsAbout(subjects, (subject) => {
+    return this.#newsAbout(subjects, (subject) => {
       if (!rights.mayRead(subject))
         return failed(`no service of this node uses the namespace ${JSON.stringify(subject.namespace)}`);
       return subject.region ? this.#copyOf(subject) : this.#contentOf(subject);
@@ -48,11 +61,27 @@ export class Subjects {
 
   /** Like `newsFor`, but for the leader of another region. */
   newsForRegion(subjects: readonly MeshSubject[]): News {
-    return newsAbout(subjects, (subject) =>
+    return this.#newsAbout(subjects, (subject) =>
       isSharedSubject(subject)
         ? this.#contentOf({ ...subject, region: "" })
         : failed(`region ${this.#ports.region} does not share the topic ${subject.topic}; upgrade its servers`),
     );
+  }
+
+  #newsAbout(subjects: readonly MeshSubject[], contentOf: (subject: MeshSubject) => Content | undefined): News {
+    const items: Item[] = [];
+    const watch = new Set<WatchKey>();
+    // The first subject varies, so that a namespace that is short of time does not always miss the same ones.
+    const first = this.#ports.random.below(subjects.length || 1);
+    for (let step = 0; step < subjects.length; step++) {
+      const position = (first + step) % subjects.length;
+      const subject = subjects[position] as MeshSubject;
+      const { namespace } = subject;
+      const content = contentOf(subject);
+      for (const key of content?.watch ?? [timeKey(namespace)]) watch.add(key);
+      if (content && content.version !== subject.version) items.push({ position, namespace, content });
+    }
+    return { items: fitting(items).map(textOf), watch: [...watch] };
   }
 
   /** While the first copy of a subject is on its way, the node is told nothing. */
@@ -68,14 +97,18 @@ export class Subjects {
     return contentWith(membersOf("[]", [message, hint].filter(Boolean).join("; ")), [...watch, joining]);
   }
 
-  #contentOf(subject: SubjectName): Content {
-    const { store, region } = this.#ports;
+  /** Returns undefined if the subject must be computed, and its namespace has no time left for that. */
+  #contentOf(subject: SubjectName): Content | undefined {
     const key = subjectKey(subject);
-    const cached = this.#cache.get(key);
-    if (cached) return cached;
-    const read = readSubject(store(), subject, region);
+    return this.#cache.get(key) ?? this.#time.spend(subject.namespace, () => this.#compute(key, subject));
+  }
+
+  #compute(key: string, subject: SubjectName): Content {
+    const read = readSubject(this.#ports.store(), subject, this.#ports.region);
     if (!read.ok) return failed(read.failure.message);
-    const content = contentWith(membersOf(read.value.value, read.value.problem), read.value.watch);
+    const { value, problem, watch } = read.value;
+    const content =
+      value.length > SUBJECT_LENGTH_MAX ? failed(TOO_LONG, watch) : contentWith(membersOf(value, problem), watch);
     this.#remember(key, content);
     return content;
   }
@@ -97,27 +130,39 @@ export class Subjects {
   }
 }
 
-function newsAbout(subjects: readonly MeshSubject[], contentOf: (subject: MeshSubject) => Content): News {
-  const items: string[] = [];
-  const watch = new Set<WatchKey>();
+/** The key on which requests wait until a namespace has time again. */
+function timeKey(namespace: string): WatchKey {
+  return watchKey.row("mesh_entries", "time", namespace);
+}
+
+/** Returns the items for one answer. If there are too many, the namespaces with the most news give way. */
+function fitting(items: readonly Item[]): Item[] {
+  const lengths = new Map<string, number>();
+  const ranked = items.map((item) => {
+    const rank = (lengths.get(item.namespace) ?? 0) + item.content.member.length;
+    lengths.set(item.namespace, rank);
+    return { item, rank };
+  });
+  const chosen: Item[] = [];
   let length = 0;
-  for (const [position, subject] of subjects.entries()) {
+  for (const { item } of ranked.toSorted((left, right) => left.rank - right.rank)) {
     if (length > ANSWER_LENGTH) break;
-    const content = contentOf(subject);
-    for (const key of content.watch) watch.add(key);
-    if (content.version === subject.version) continue;
-    items.push(`{"Position":${position},"Version":${JSON.stringify(content.version)},${content.member}}`);
-    length += content.member.length;
+    chosen.push(item);
+    length += item.content.member.length;
   }
-  return { items, watch: [...watch] };
+  return chosen;
+}
+
+function textOf({ position, content }: Item): string {
+  return `{"Position":${position},"Version":${JSON.stringify(content.version)},${content.member}}`;
 }
 
 function membersOf(json: string, problem: string | undefined): string {
   return problem ? `"Value":${json},"Error":${JSON.stringify(problem)}` : `"Value":${json}`;
 }
 
-function failed(message: string): Content {
-  return contentWith(`"Error":${JSON.stringify(message)}`, []);
+function failed(message: string, watch: readonly WatchKey[] = []): Content {
+  return contentWith(`"Error":${JSON.stringify(message)}`, watch);
 }
 
 function contentWith(member: string, watch: readonly WatchKey[]): Content {
