@@ -1,7 +1,7 @@
 import { ok, type Result } from "#core/base";
 import { consulClusterOf } from "#core/model";
 import type { ProxyRequest, ServeProxy } from "#client/alloc";
-import { Encoder } from "#integrations/envoy";
+import { AdmissionQueue, Encoder } from "#integrations/envoy";
 import { NativeMesh, type ServerAccess } from "#mesh/native";
 import type { MeshSource } from "#mesh/source";
 import { WorkloadProxy } from "#mesh/workload";
@@ -11,7 +11,8 @@ import type { Machine } from "./machine.ts";
 /** Connects the proxies of a client's allocations with the mesh. This file is loaded when the first proxy starts. */
 export function openMesh(machine: Machine, servers: ServerAccess): ServeProxy {
   const native = new NativeMesh({ ...machine, ...servers });
-  const ports = { ...machine, encoder: new Encoder(), logger: machine.logger.child("mesh") };
+  const arrivals = new AdmissionQueue(machine.timers);
+  const ports = { ...machine, encoder: new Encoder(), arrivals, logger: machine.logger.child("mesh") };
   return (request) => {
     const isNative = request.service.provider === "nomad";
     const source = isNative ? ok(native.sourceFor(request.allocation.namespace)) : consulSourceOf(request, machine);

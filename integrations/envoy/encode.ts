@@ -53,11 +53,16 @@ const schemas: Readonly<Record<ResourceKind, DescMessage>> = {
 const VERSION_CHARACTERS = 16;
 /** The maximum number of cached resources. When it is exceeded, the older half is dropped. */
 const KEPT_MAX = 20_000;
+/** The limit for the JSON of the kept resources, in characters. Each change of a large service adds 100,000 or more. */
+const KEPT_LENGTH_MAX = 32 * 1024 * 1024;
 
 /** Encodes resources and remembers the results, so that equal resources are encoded only once. */
 export class Encoder {
   readonly #kept = new Map<string, EncodedResource>();
+  /** Finds a resource that several proxies share, without turning it into a key first. */
+  readonly #byIdentity = new WeakMap<object, EncodedResource>();
   readonly #registry = typedConfigRegistry();
+  #keptLength = 0;
   #encoded = 0;
 
   /** The number of resources that were encoded, not counting those that came from the cache. */
@@ -70,7 +75,14 @@ export class Encoder {
    * failure is a bug in Drover, and the resource is not sent.
    */
   encode(resource: Resource): Result<EncodedResource> {
-    const { kind, name, json } = resource;
+    const known = this.#byIdentity.get(resource.json);
+    if (known) return ok(known);
+    const encoded = this.#encodeContent(resource);
+    if (encoded.ok) this.#byIdentity.set(resource.json, encoded.value);
+    return encoded;
+  }
+
+  #encodeContent({ kind, name, json }: Resource): Result<EncodedResource> {
     const key = `${kind} ${JSON.stringify(json)}`;
     const known = this.#kept.get(key);
     if (known) return ok(known);
@@ -89,10 +101,12 @@ export class Encoder {
 
   #keep(key: string, encoded: EncodedResource): void {
     this.#kept.set(key, encoded);
-    if (this.#kept.size <= KEPT_MAX) return;
+    this.#keptLength += key.length;
+    if (this.#kept.size <= KEPT_MAX && this.#keptLength <= KEPT_LENGTH_MAX) return;
     for (const oldest of this.#kept.keys()) {
       this.#kept.delete(oldest);
-      if (this.#kept.size <= KEPT_MAX / 2) return;
+      this.#keptLength -= oldest.length;
+      if (this.#kept.size <= KEPT_MAX / 2 && this.#keptLength <= KEPT_LENGTH_MAX / 2) return;
     }
   }
 }

@@ -4,6 +4,7 @@
  * order. `bootstrapOf` builds the file with which an Envoy starts.
  */
 export { bootstrapOf } from "./bootstrap.ts";
+export { type Configuration, configurationOf } from "./configuration.ts";
 export { type EncodedResource, Encoder } from "./encode.ts";
 export { encodeSet } from "./resource-set.ts";
 export { type Resource, resourcesOf } from "./resources/build.ts";
@@ -14,5 +15,6 @@ export { type MeshSnapshot, meshResources } from "./mesh-snapshot.ts";
 export * as samples from "./samples.ts";
 export * from "./snapshot.ts";
 export { checkBootstrap, checkSound } from "./sound.ts";
+export { AdmissionQueue } from "./xds/admission-queue.ts";
 export { AdsServer, type NodeStatus } from "./xds/ads-server.ts";
 export type { ResourceSet } from "./xds/stream.ts";

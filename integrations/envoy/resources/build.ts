@@ -1,6 +1,6 @@
 import { isHttp } from "#core/mesh";
-import type { ProxySnapshot } from "../snapshot.ts";
-import { chainClusters, exposedClusterName, localCluster, staticCluster } from "./clusters.ts";
+import type { ProxySnapshot, Upstream } from "../snapshot.ts";
+import { chainClusters, chainTargets, exposedClusterName, localCluster, staticCluster } from "./clusters.ts";
 import type { ResourceKind } from "./common.ts";
 import { assignmentOf } from "./endpoints.ts";
 import { exposedListener, publicListener, publicRoutes, upstreamListener } from "./listeners.ts";
@@ -34,14 +34,21 @@ export function resourcesOf(snapshot: ProxySnapshot): Resource[] {
     resources.push(named("cluster", passthroughCluster()), named("listener", outboundListener(transparent)));
   const routed = transparent?.destinations.map(({ upstream }) => upstream) ?? [];
   for (const upstream of [...upstreams, ...routed]) {
-    const { clusters, targets } = chainClusters(snapshot, upstream);
-    resources.push(...clusters.map((cluster) => named("cluster", cluster)));
-    for (const { name, target } of targets)
-      resources.push({ kind: "endpoint", name, json: assignmentOf(name, target, upstream, datacenter) });
+    resources.push(...chainClusters(snapshot, upstream).map((cluster) => named("cluster", cluster)));
+    resources.push(...endpointResources(upstream, datacenter));
     if (upstreams.includes(upstream)) resources.push(named("listener", upstreamListener(upstream)));
     if (isHttp(upstream.chain.Protocol)) resources.push(named("route", routesOf(upstream)));
   }
   return unique(resources);
+}
+
+/** Returns the endpoints of all targets of an upstream. */
+export function endpointResources(upstream: Upstream, datacenter: string): Resource[] {
+  return chainTargets(upstream).map(({ name, target }) => ({
+    kind: "endpoint",
+    name,
+    json: assignmentOf(name, target, upstream, datacenter),
+  }));
 }
 
 export function named(kind: ResourceKind, json: { readonly name?: string }): Resource {

@@ -75,28 +75,29 @@ export function protocolOptions(protocol: string): ClusterJson {
  * Returns the clusters of a discovery chain, one for each resolver. A resolver with failover gets a cluster for each of
  * its targets, and an aggregate cluster that combines them.
  */
-export function chainClusters(
-  snapshot: ProxySnapshot,
-  upstream: Upstream,
-): { readonly clusters: ClusterJson[]; readonly targets: TargetCluster[] } {
+export function chainClusters(snapshot: ProxySnapshot, upstream: Upstream): ClusterJson[] {
   const clusters: ClusterJson[] = [];
-  const targets: TargetCluster[] = [];
   for (const node of Object.values(upstream.chain.Nodes)) {
     if (node.Type !== "resolver" || !node.Resolver) continue;
     const choices = choicesOf(upstream.chain, node);
     for (const each of choices) {
-      targets.push(each);
       const probes = each === choices.at(-1) ? {} : probesOf(each.target, upstream, snapshot.datacenter);
       clusters.push({ ...targetCluster(snapshot, upstream, node, each), ...probes });
     }
     if (choices.length > 1) clusters.push(aggregate(clusterNameOf(upstream.chain, node), choices, node));
   }
   const mirror = mirrorCluster(upstream);
-  if (mirror) {
-    targets.push(mirror);
-    clusters.push(targetCluster(snapshot, upstream, mirror.node, mirror));
-  }
-  return { clusters, targets };
+  return mirror ? [...clusters, targetCluster(snapshot, upstream, mirror.node, mirror)] : clusters;
+}
+
+/** Returns those clusters of a discovery chain that need endpoints. */
+export function chainTargets(upstream: Upstream): TargetCluster[] {
+  const { chain } = upstream;
+  const targets = Object.values(chain.Nodes).flatMap((node) =>
+    node.Type === "resolver" && node.Resolver ? choicesOf(chain, node) : [],
+  );
+  const mirror = mirrorCluster(upstream);
+  return mirror ? [...targets, mirror] : targets;
 }
 
 function probesOf(target: ChainTarget, { instances }: Upstream, datacenter: string): ClusterJson {

@@ -19,14 +19,13 @@ export function assignmentOf(
   ownDatacenter: string,
 ): ClusterLoadAssignmentJson {
   const rows = upstream.instances.get(target.ID) ?? [];
-  const endpoints = throughGateways(target, ownDatacenter)
-    ? gatewayEndpoints(rows, target, upstream, ownDatacenter)
-    : rows.map((row) =>
-        endpointOf(row, {
-          onlyPassing: target.Subset?.OnlyPassing === true,
-          isRemote: target.Datacenter !== ownDatacenter,
-        }),
-      );
+  if (throughGateways(target, ownDatacenter))
+    return assignmentWith(name, gatewayEndpoints(rows, target, upstream, ownDatacenter));
+  const onlyPassing = target.Subset?.OnlyPassing === true;
+  return plainAssignment(name, rows, { onlyPassing, isRemote: target.Datacenter !== ownDatacenter });
+}
+
+function assignmentWith(name: string, endpoints: LbEndpointJson[]): ClusterLoadAssignmentJson {
   const policy = name.startsWith(FAILOVER_PREFIX) && { policy: keepsAllRequests };
   return { clusterName: name, endpoints: [{ lbEndpoints: endpoints }], ...policy };
 }
@@ -87,13 +86,24 @@ interface EndpointOptions {
   readonly isRemote: boolean;
 }
 
+/** The assignments that were built from a list of instances. All proxies of a node that get the same list share them. */
+const assignments = new WeakMap<readonly HealthRow[], Map<string, ClusterLoadAssignmentJson>>();
+
 /** Returns an assignment with the given instances from the catalogue, without a target of a discovery chain. */
 export function plainAssignment(
   name: string,
   rows: readonly HealthRow[],
   options: EndpointOptions,
 ): ClusterLoadAssignmentJson {
-  return { clusterName: name, endpoints: [{ lbEndpoints: rows.map((row) => endpointOf(row, options)) }] };
+  const key = `${options.onlyPassing} ${options.isRemote} ${name}`;
+  const known = assignments.get(rows)?.get(key);
+  if (known) return known;
+  const made = assignmentWith(
+    name,
+    rows.map((row) => endpointOf(row, options)),
+  );
+  assignments.set(rows, (assignments.get(rows) ?? new Map<string, ClusterLoadAssignmentJson>()).set(key, made));
+  return made;
 }
 
 function placeOf({ Service: service, Node: node }: HealthRow, isRemote: boolean): { address: string; port: number } {

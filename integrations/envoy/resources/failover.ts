@@ -22,16 +22,19 @@ const PLAIN = { probe: true };
  * a node. A probe only opens a TCP connection, which costs far less than a TLS handshake.
  */
 export function probingInstances(count: number): ClusterJson {
-  // The interval changes only when the number of instances doubles, because each change replaces the cluster.
-  const intervalMs = 1000 * 2 ** Math.max(0, Math.ceil(Math.log2(count / PROBES_PER_SECOND_MAX)));
   return {
-    ...probing(intervalMs, { transportSocketMatchCriteria: PLAIN }),
+    ...probing(probeIntervalMs(count), { transportSocketMatchCriteria: PLAIN }),
     transportSocketMatches: [
       { name: "probe", match: PLAIN, transportSocket: { name: "plain", typedConfig: typed(RAW_BUFFER) } },
     ],
     // This ends the connections of TCP services. Open HTTP requests still wait for their time limit.
     closeConnectionsOnHostHealthFailure: true,
   };
+}
+
+/** The interval changes only when the number of instances doubles, because each change replaces the cluster. */
+export function probeIntervalMs(count: number): number {
+  return 1000 * 2 ** Math.max(0, Math.ceil(Math.log2(count / PROBES_PER_SECOND_MAX)));
 }
 
 /** A gateway accepts connections even if nothing is behind it, so these probes complete a handshake with an instance. */

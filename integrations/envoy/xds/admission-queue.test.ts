@@ -8,8 +8,8 @@ function world() {
   const time = new ManualTime();
   const sockets = Array.from({ length: 200 }, () => new Socket());
   const admitted: number[] = [];
-  const queue = new AdmissionQueue((socket) => void admitted.push(sockets.indexOf(socket)), time);
-  for (const socket of sockets) queue.take(socket);
+  const queue = new AdmissionQueue(time);
+  for (const [at, socket] of sockets.entries()) queue.take(socket, () => void admitted.push(at));
   return { time, admitted, queue, sockets };
 }
 

@@ -23,22 +23,20 @@ interface Admission {
  * in the kernel.
  */
 export class AdmissionQueue {
-  readonly #admit: (socket: Socket) => void;
   readonly #timers: Timers;
   readonly #admissions = new Set<Admission>();
-  #waiting: Socket[] = [];
+  readonly #waiting: { readonly socket: Socket; readonly admit: () => void }[] = [];
   /** Admitted connections whose stream has not been opened yet, oldest first. */
   #unclaimed: Admission[] = [];
   #isDue = false;
 
-  constructor(admit: (socket: Socket) => void, timers: Timers) {
-    this.#admit = admit;
+  constructor(timers: Timers) {
     this.#timers = timers;
   }
 
-  take(socket: Socket): void {
+  take(socket: Socket, admit: () => void): void {
     socket.on("error", () => undefined);
-    this.#waiting.push(socket);
+    this.#waiting.push({ socket, admit });
     this.#fillSoon();
   }
 
@@ -64,13 +62,13 @@ export class AdmissionQueue {
 
   #fill(): void {
     const next = this.#waiting.splice(0, ADMISSIONS_MAX - this.#admissions.size);
-    for (const socket of next) {
+    for (const { socket, admit } of next) {
       if (socket.destroyed) continue;
       const admission: Admission = { timer: this.#timers.after(ADMISSION_MS, () => this.#release(admission)) };
       this.#admissions.add(admission);
       this.#unclaimed.push(admission);
       socket.once("close", () => this.#release(admission));
-      this.#admit(socket);
+      admit();
     }
     this.#fillSoon();
   }

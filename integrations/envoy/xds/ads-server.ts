@@ -1,6 +1,7 @@
 import { chmodSync, rmSync } from "node:fs";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import {
+  type ConnectionInjector,
   type handleBidiStreamingCall,
   Server,
   ServerCredentials,
@@ -73,6 +74,7 @@ interface Session {
 export class AdsServer {
   readonly #options: AdsServerOptions;
   readonly #server = new Server(serverOptions);
+  readonly #injector: ConnectionInjector;
   readonly #listener: NetServer;
   readonly #admissionQueue: AdmissionQueue;
   readonly #resources = new Map<string, ResourceSet>();
@@ -85,12 +87,9 @@ export class AdsServer {
       delta: this.#guarded((stream, configured) => this.#delta(stream, configured)),
       whole: this.#guarded((stream, configured) => this.#whole(stream, configured)),
     });
-    const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-    this.#admissionQueue = new AdmissionQueue((socket) => {
-      injector.injectConnection(socket);
-      socket.resume();
-    }, options.timers);
-    this.#listener = createServer({ pauseOnConnect: true }, (socket) => this.#admissionQueue.take(socket));
+    this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    this.#admissionQueue = new AdmissionQueue(options.timers);
+    this.#listener = createServer({ pauseOnConnect: true }, (socket) => this.accept(socket));
     this.#listener.maxConnections = CONNECTIONS_MAX;
   }
 
@@ -110,7 +109,10 @@ export class AdsServer {
 
   /** Serves a paused connection that the caller has accepted. */
   accept(socket: Socket): void {
-    this.#admissionQueue.take(socket);
+    this.#admissionQueue.take(socket, () => {
+      this.#injector.injectConnection(socket);
+      socket.resume();
+    });
   }
 
   /** Replaces the resources of a node, and sends the changes to its Envoy. */

@@ -2,6 +2,7 @@ import type { ProxyDefinition } from "#core/mesh";
 import type { MeshTopic } from "#core/model";
 import { subjectKey, type SubjectName } from "#core/native-mesh";
 import type { MeshSource, SourceObserver } from "#mesh/source";
+import { Builds } from "./builds.ts";
 import { Feed } from "./feed.ts";
 import type { Followed, NativePorts } from "./followed.ts";
 import { Leaves } from "./leaves.ts";
@@ -11,11 +12,13 @@ import { type Contents, type MeshReader, nativeSnapshot } from "./snapshots.ts";
 export class NativeMesh {
   readonly feed: Feed;
   readonly leaves: Leaves;
+  readonly builds: Builds;
   readonly region: string;
 
   constructor(ports: NativePorts) {
     this.feed = new Feed(ports);
     this.leaves = new Leaves(ports, this.feed);
+    this.builds = new Builds(ports);
     this.region = ports.region;
   }
 
@@ -73,7 +76,7 @@ class ProxyWatch implements MeshReader, Disposable {
   #buildSoon(): void {
     if (this.#state !== "idle") return;
     this.#state = "due";
-    queueMicrotask(() => this.#state === "due" && this.#build());
+    this.#mesh.builds.add(() => this.#state === "due" && this.#build());
   }
 
   #build(): void {

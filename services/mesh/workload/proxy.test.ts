@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { err, type Logger } from "#core/base";
 import { systemClock, systemTimers } from "#cli/platform";
-import { Encoder, type MeshSnapshot } from "#integrations/envoy";
+import { AdmissionQueue, Encoder, type MeshSnapshot } from "#integrations/envoy";
 import type { SourceObserver } from "#mesh/source";
 import { WorkloadProxy } from "./proxy.ts";
 
@@ -20,7 +20,8 @@ function gatewayWith(port: number): MeshSnapshot {
 }
 
 test("a changed endpoint is encoded once for all proxies of a node, and none is ready without its Envoy", () => {
-  const ports = { encoder: new Encoder(), clock: systemClock, timers: systemTimers, logger };
+  const arrivals = new AdmissionQueue(systemTimers);
+  const ports = { encoder: new Encoder(), arrivals, clock: systemClock, timers: systemTimers, logger };
   const observers: SourceObserver[] = [];
   const watch = (_proxy: unknown, observer: SourceObserver) => {
     observers.push(observer);

@@ -2,15 +2,14 @@ import type { Socket } from "node:net";
 import { type Clock, type Failure, failureOf, type Logger, type Result, type Timers } from "#core/base";
 import { metricsPlaceOf, type ProxyDefinition } from "#core/mesh";
 import {
+  type AdmissionQueue,
   AdsServer,
   bootstrapOf,
-  checkSound,
+  type Configuration,
+  configurationOf,
   type Encoder,
-  encodeSet,
-  meshResources,
   type MeshSnapshot,
   type Resource,
-  type ResourceSet,
 } from "#integrations/envoy";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
 import { differencesOf, envoyStateOf, refusedIn, wantedOf } from "#mesh/local";
@@ -28,6 +27,8 @@ const COUNTERS = "^cluster\\..*\\.upstream_(rq_(total|completed|5xx)|cx_total)$"
 /** The things that all proxies of a node share. */
 export interface WorkloadPorts {
   readonly encoder: Encoder;
+  /** Admits a few proxies at a time when all of them connect to a new agent. */
+  readonly arrivals: AdmissionQueue;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -52,7 +53,9 @@ export class WorkloadProxy implements Disposable {
   readonly #ads: AdsServer;
   readonly #watch: Disposable;
   readonly #closed = new AbortController();
-  #sent: { readonly resources: readonly Resource[]; readonly set: ResourceSet } | undefined;
+  #sent: Configuration | undefined;
+  #hasArrived = false;
+  #leaveArrivals: (() => void) | undefined;
   #hosts: ReadonlyMap<string, string> = new Map();
   #hasAccepted = false;
   #outage: Failure | undefined;
@@ -100,7 +103,15 @@ export class WorkloadProxy implements Disposable {
     // Close a half-open connection here. The server would leave it open, and it would count against the connection
     // limit of the task's socket.
     socket.once("end", () => socket.destroy());
-    this.#ads.accept(socket.pause());
+    socket.pause();
+    // Only the first connection takes a place among the arrivals, so that a task cannot keep other proxies waiting.
+    if (this.#hasArrived) return this.#ads.accept(socket);
+    this.#hasArrived = true;
+    const { arrivals } = this.#ports;
+    arrivals.take(socket, () => {
+      this.#leaveArrivals = arrivals.opened();
+      this.#ads.accept(socket);
+    });
   }
 
   /** Returns the resources of the newest configuration that Envoy has acknowledged. */
@@ -165,13 +176,11 @@ export class WorkloadProxy implements Disposable {
   }
 
   #take(snapshot: MeshSnapshot): void {
-    const resources = meshResources(snapshot);
-    const sound = checkSound(resources);
-    const set = sound.ok ? encodeSet(resources, this.#ports.encoder) : sound;
-    this.#mistake = set.ok ? undefined : set.failure;
-    if (set.ok) {
-      this.#sent = { resources, set: set.value };
-      this.#ads.set(this.#request.proxy.id, set.value);
+    const next = configurationOf(snapshot, this.#ports.encoder, this.#sent);
+    this.#mistake = next.ok ? undefined : next.failure;
+    if (next.ok) {
+      this.#sent = next.value;
+      this.#ads.set(this.#request.proxy.id, next.value.set);
       const routed = snapshot.kind === "connect-proxy" ? snapshot.transparent?.destinations : undefined;
       if (routed)
         this.#hosts = new Map(routed.map((each) => [`${each.upstream.id}.virtual.consul`, each.addresses[0]]));
@@ -188,6 +197,7 @@ export class WorkloadProxy implements Disposable {
   #changed(): void {
     if (this.#closed.signal.aborted) return;
     this.#hasAccepted ||= this.#isCurrent();
+    if (this.#hasAccepted) this.#leaveArrivals?.();
     this.#request.changed();
   }
 

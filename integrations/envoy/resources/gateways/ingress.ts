@@ -2,10 +2,9 @@ import { isHttp, usesHttp2 } from "#core/mesh";
 import type { ListenerJson } from "#envoy/envoy/config/listener/v3/listener";
 import type { RouteConfigurationJson, VirtualHostJson } from "../route-types.ts";
 import { callerOf, type IngressListener, type IngressService, type IngressSnapshot } from "../../gateway-snapshot.ts";
-import { named, type Resource, unique } from "../build.ts";
+import { endpointResources, named, type Resource, unique } from "../build.ts";
 import { chainClusters, clusterNameOf } from "../clusters.ts";
 import { overAds, socketAddress } from "../common.ts";
-import { assignmentOf } from "../endpoints.ts";
 import { connectionManager, exclusive, grpcFilters, router, tcpProxy } from "../filters.ts";
 import { routesOf } from "../routes.ts";
 import { secretsOf } from "../tls.ts";
@@ -25,15 +24,8 @@ export function ingressResources(snapshot: IngressSnapshot): Resource[] {
 }
 
 function upstreamResources(snapshot: IngressSnapshot, { upstream }: IngressService): Resource[] {
-  const { clusters, targets } = chainClusters(callerOf(snapshot), upstream);
-  const assignments = targets.map(
-    ({ name, target }): Resource => ({
-      kind: "endpoint",
-      name,
-      json: assignmentOf(name, target, upstream, snapshot.datacenter),
-    }),
-  );
-  return [...clusters.map((cluster) => named("cluster", cluster)), ...assignments];
+  const clusters = chainClusters(callerOf(snapshot), upstream).map((cluster) => named("cluster", cluster));
+  return [...clusters, ...endpointResources(upstream, snapshot.datacenter)];
 }
 
 function nameOf({ port }: IngressListener): string {
