@@ -15,8 +15,18 @@ export interface CommandResult {
  * Runs `bin/drover` and waits until it exits. If `address` is given, the command talks to that agent, and inherits no
  * environment variable except `PATH`.
  */
-export function drover(args: readonly string[], folder: string, address?: string): Promise<CommandResult> {
-  const env = { PATH: process.env["PATH"] ?? "", DROVER_ADDR: address, DROVER_CLI_SHOW_HINTS: "0" };
+export function drover(
+  args: readonly string[],
+  folder: string,
+  address?: string,
+  token?: string,
+): Promise<CommandResult> {
+  const env = {
+    PATH: process.env["PATH"] ?? "",
+    DROVER_ADDR: address,
+    DROVER_TOKEN: token,
+    DROVER_CLI_SHOW_HINTS: "0",
+  };
   const child = spawn(process.execPath, [join(checkout, "bin/drover"), ...args], {
     cwd: folder,
     env: address === undefined ? process.env : env,

@@ -13,6 +13,8 @@ let web: Alloc;
 const bridge = (...lines: string[]) => block("network", 'mode = "bridge"', ...lines);
 const host = block("network", 'port "http" {}');
 const app = (port: string, name: string, upstream = "") => task(process.execPath, APP, port, name, upstream);
+const httpd = (port: string, page: string) =>
+  task("/bin/sh", "-c", `echo ${page} >local/index.html; exec busybox httpd -f -p ${port} -h local`);
 const service = (name: string, port: string, connect: string, ...more: string[]) =>
   block("service", `name = "${name}"`, `port = "${port}"`, block("connect", connect), ...more);
 const sidecar = (...proxy: string[]) => block("sidecar_service", block("proxy", ...proxy));
@@ -34,12 +36,19 @@ function admin({ ID }: Alloc, path: string): Promise<string> {
   return machine.shell(`ip netns exec ${ID} curl -s --noproxy '*' 127.0.0.2:19001${path}`);
 }
 
+/** Fetches a page with the network and the /etc/hosts of an allocation's `httpd`. */
+function inside({ ID }: Alloc, url: string): Promise<string | undefined> {
+  const pid = `$(ip netns pids ${ID} | xargs ps -o pid=,comm= -p | awk '/busybox/ {print $1; exit}')`;
+  return machine.shell(`nsenter -n -m -t ${pid} curl -s -m 20 --noproxy '*' ${url}`).catch(() => undefined);
+}
+
 const isAvailable = canRun && component("consul") && component("envoy") && ContainerDaemon.isAvailable("docker");
 
 describe.runIf(isAvailable)("jobs with connect blocks", () => {
   beforeAll(async () => {
     await region.start();
     await region.allow("web", "api");
+    await region.command("namespace", "apply", "rival");
     await run("api", api("v1"));
     const caller = app("${NOMAD_PORT_http}", "web", "${NOMAD_UPSTREAM_ADDR_api}");
     web = await run("web", host + service("web", "http", sidecar(upstream("api"))) + caller);
@@ -83,7 +92,7 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
   });
 
   test.concurrent("a service without an intention is denied; its sidecar runs from an image", async () => {
-    const image = block("sidecar_task", block("config", `image = "${await region.importEnvoy()}"`));
+    const image = block("sidecar_task", block("config", `image = "${await region.envoyImage()}"`));
     const connect = sidecar(upstream("api", "local_bind_port = 9000")) + image;
     const stranger = await run(
       "stranger",
@@ -96,14 +105,9 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
   test.concurrent("a transparent proxy finds services by name, and callers cannot bypass it", async () => {
     await region.allow("shop", "api");
     const proxy = sidecar("transparent_proxy {}", block("config", 'envoy_prometheus_bind_addr = "0.0.0.0:9102"'));
-    const server = task("/bin/sh", "-c", "echo open >local/index.html; exec busybox httpd -f -p 8080 -h local");
-    const shop = await run("shop", bridge() + service("shop", "8080", proxy) + server);
-    const inside = (url: string) =>
-      `nsenter -n -m -t $(ip netns pids ${shop.ID} | xargs ps -o pid=,comm= -p | awk '/busybox/ {print $1; exit}') curl -s --noproxy '*' ${url}`;
-    expect(await machine.shell(inside("api.virtual.consul"))).toMatch(/^v\d$/);
-    expect(await machine.shell(inside(`10.1.0.1:${portOf(await region.healthy("api"), "svc_api_ck")}`))).toMatch(
-      /^v\d$/,
-    );
+    const shop = await run("shop", bridge() + service("shop", "8080", proxy) + httpd("8080", "open"));
+    expect(await inside(shop, "api.virtual.consul")).toMatch(/^v\d$/);
+    expect(await inside(shop, `10.1.0.1:${portOf(await region.healthy("api"), "svc_api_ck")}`)).toMatch(/^v\d$/);
     const address = shop.NetworkStatus?.Address;
     expect([await machine.get("127.0.0.1:8080", shop.ID), await machine.get(`${address}:8080`)]).toEqual([
       "open",
@@ -132,12 +136,7 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
     await region.allow("edge", "legacy");
     const plain = block("service", 'name = "legacy"', 'port = "http"');
     await Promise.all([
-      run(
-        "legacy",
-        host +
-          plain +
-          task("/bin/sh", "-c", "echo old >local/index.html; exec busybox httpd -f -p $NOMAD_PORT_http -h local"),
-      ),
+      run("legacy", host + plain + httpd("$NOMAD_PORT_http", "old")),
       run("exit", bridge() + service("exit", "", gateway("terminating", block("service", 'name = "legacy"')))),
       run("edge", edge),
     ]);
@@ -186,6 +185,69 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
     });
     expect(alloc.DeploymentStatus?.Healthy ?? null).toBeNull();
     expect(await region.consul.call("/catalog/service/thief")).toEqual([]);
+  });
+
+  test("only the jobs of the namespace that wrote the entry of a gateway can replace it", async () => {
+    const { consul } = region;
+    // The groups have no instances, because the entry is written when the job is registered.
+    const exit = (name: string, served: string) =>
+      `count = 0\n${bridge()}${service(name, "", gateway("terminating", block("service", `name = "${served}"`)))}`;
+    const entry = (name: string) => consul.call(`/config/terminating-gateway/${name}`);
+    await region.register("first", exit("theirs", "one"), "rival");
+    await region.register("second", exit("theirs", "two"), "rival");
+    await expect(region.register("first", exit("theirs", "three"))).rejects.toThrow(
+      'terminating-gateway/theirs to Consul: it exists already, and does not belong to the namespace "default"',
+    );
+    expect(await entry("theirs")).toMatchObject({ Services: [{ Name: "two" }], Meta: { "drover-namespace": "rival" } });
+    await consul.call("/config", { Kind: "terminating-gateway", Name: "by-hand", Meta: { note: "kept" } });
+    await expect(region.register("third", exit("by-hand", "four"), "rival")).rejects.toThrow("does not belong");
+    await region.register("third", exit("by-hand", "five"));
+    expect(await entry("by-hand")).toMatchObject({ Services: [{ Name: "five" }], Meta: { note: "kept" } });
+  });
+
+  test("the native mesh has gateways, a transparent proxy and a sidecar from an image, and takes them over", async () => {
+    const native = (name: string, port: string, connect: string, ...more: string[]) =>
+      service(name, port, connect, 'provider = "nomad"', ...more);
+    const allow = (Name: string, ...sources: string[]) =>
+      region.writeNative({
+        Kind: "service-intentions",
+        Name,
+        Sources: sources.map((each) => ({ Name: each, Action: "allow" })),
+      });
+    const door = (served: string) => {
+      const routed = block("service", `name = "${served}"`, 'hosts = ["10.1.0.1"]');
+      const listener = block("listener", "port = 8081", 'protocol = "http"', routed);
+      return bridge('port "http" { static = 8081 }') + native("door", "http", gateway("ingress", listener));
+    };
+    const image = block("sidecar_task", block("config", `image = "${await region.envoyImage()}"`));
+    const outside = block("service", 'name = "db"', 'port = "http"', 'provider = "nomad"');
+    await region.writeNative({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+    await Promise.all([allow("stock", "door", "till"), allow("db", "till")]);
+    const [till] = await Promise.all([
+      run("till", bridge() + native("till", "8080", sidecar("transparent_proxy {}")) + httpd("8080", "till")),
+      run("stock", bridge() + native("stock", "8080", sidecar() + image, check) + app("8080", "stock")),
+      run("db", host + outside + httpd("$NOMAD_PORT_http", "db")),
+      run("way-out", bridge() + native("way-out", "", gateway("terminating", block("service", 'name = "db"')))),
+      run("door", door("stock")),
+    ]);
+    await region.writeNative({ Kind: "service-defaults", Name: "x", Protocol: "http" }, "rival");
+    // A gateway with the same name in another namespace must leave the first one alone.
+    await region.register("door", `count = 0\n${door("x")}`, "rival");
+    const answers = () =>
+      Promise.all([
+        machine.get("10.1.0.1:8081"),
+        inside(till, "stock.virtual.consul"),
+        inside(till, "db.virtual.consul"),
+      ]);
+    await until("all calls work", async () => (await answers()).join() === "stock,stock,db");
+    await machine.agent.kill();
+    expect(await answers()).toEqual(["stock", "stock", "db"]);
+    const containers = await region.docker.containers("connect-proxy-stock");
+    await machine.startAgent();
+    await allow("stock", "till");
+    await until("the gateway is denied", async () => (await machine.get("10.1.0.1:8081")) === undefined);
+    expect(await answers()).toEqual([undefined, "stock", "db"]);
+    expect([containers.length, await region.docker.containers("connect-proxy-stock")]).toEqual([1, containers]);
   });
 
   test("the example runs", async () => {

@@ -17,12 +17,13 @@ export class ConnectRegion {
   readonly machine = new Machine();
   consul!: ConsulProcess;
   docker!: ContainerDaemon;
+  #imported: Promise<unknown> | undefined;
 
   async start(): Promise<void> {
     const { machine } = this;
     this.docker = await ContainerDaemon.start("docker");
     const plugins = `${this.docker.pluginBlock()}plugin "envoy" {\nconfig { binary = "${component("envoy")}" }\n}\n`;
-    await machine.start("cpu_total_compute = 20000", async () => {
+    await machine.start("cpu_total_compute = 20000\nmemory_total_mb = 16000", async () => {
       this.consul = await ConsulProcess.start({ acl: true, machine });
       return plugins + this.consul.agentBlock();
     });
@@ -39,23 +40,34 @@ export class ConnectRegion {
     return this.consul.call("/connect/intentions", { SourceName, DestinationName, Action: "allow" }, "POST");
   }
 
+  /** Writes a configuration entry of the native mesh. */
+  async writeNative(entry: object, namespace = "default"): Promise<void> {
+    const url = `${this.machine.agent.address}/v1/mesh/config?namespace=${namespace}`;
+    const answer = await fetch(url, { method: "PUT", body: JSON.stringify(entry) });
+    if (!answer.ok) throw new Error(await answer.text());
+  }
+
   async command(...args: string[]): Promise<string> {
     return (await drover(args, this.machine.folder, this.machine.agent.address)).out;
   }
 
-  /** Builds an image that runs the real Envoy without privileges, and returns its name. */
-  async importEnvoy(): Promise<string> {
+  /** Returns the name of an image that runs the real Envoy without privileges. The first call builds it. */
+  async envoyImage(): Promise<string> {
+    await (this.#imported ??= this.#importEnvoy());
+    return ENVOY_IMAGE;
+  }
+
+  async #importEnvoy(): Promise<void> {
     const [envoy, archive] = [component("envoy") as string, this.machine.path("envoy.tar")];
     const libraries = execFileSync("ldd", [envoy], { encoding: "utf8" }).match(/\/\S+/g) ?? [];
     execFileSync("tar", ["-chf", archive, envoy, ...libraries], { stdio: "ignore" });
     await this.docker.command("import", "-c", `ENTRYPOINT ["${envoy}"]`, "-c", "USER 101", archive, ENVOY_IMAGE);
-    return ENVOY_IMAGE;
   }
 
   /** Registers a job with one group. */
-  async register(name: string, group: string): Promise<void> {
+  async register(name: string, group: string, namespace = "default"): Promise<void> {
     const update = 'update {\nmin_healthy_time = "1s"\n}';
-    const JobHCL = `job "${name}" {\n${update}\ngroup "main" {\nephemeral_disk { size = 200 }\n${group}\n}\n}`;
+    const JobHCL = `job "${name}" {\nnamespace = "${namespace}"\n${update}\ngroup "main" {\nephemeral_disk { size = 200 }\n${group}\n}\n}`;
     await this.machine.agent.call("/v1/jobs", { Job: await this.machine.agent.call("/v1/jobs/parse", { JobHCL }) });
   }
 

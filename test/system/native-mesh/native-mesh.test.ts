@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -13,6 +14,7 @@ const example = join(checkout, "examples/native-mesh");
 const envoy = component("envoy");
 
 interface Allocation {
+  readonly ID: string;
   readonly TaskGroup: string;
   readonly AllocatedResources: { Shared: { Ports: { Label: string; Value: number; HostIP: string }[] } };
 }
@@ -27,10 +29,11 @@ function ask(port: number, path = "/"): Promise<string> {
   });
 }
 
-describe.skipIf(envoy === undefined)("the job of the example, on a server and a client", () => {
+describe.skipIf(envoy === undefined)("the job of the example, on a server and a client with access control", () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-native-"));
   const agents = new Map<string, AgentProcess>();
-  let start: (name: "server" | "client") => Promise<unknown>;
+  let start: (name: "server" | "client", ...flags: string[]) => Promise<unknown>;
+  const secret = randomUUID();
   let address = "";
   let allocations: Allocation[] = [];
 
@@ -39,7 +42,10 @@ describe.skipIf(envoy === undefined)("the job of the example, on a server and a 
       .find((each) => each.TaskGroup === group)!
       .AllocatedResources.Shared.Ports.find((each) => each.Label.startsWith(label))!;
   const call = (from: string, path?: string): Promise<string> => ask(portOf(from, "connect-upstream").Value, path);
-  const command = (...words: string[]) => drover(words, example, address);
+  const command = (...words: string[]) => drover(words, example, address, secret);
+  const send = (path: string, token: string, init: RequestInit = {}) =>
+    fetch(address + path, { headers: { "X-Nomad-Token": token }, ...init });
+  const read = async <T>(path: string): Promise<T> => (await (await send(path, secret)).json()) as T;
   const succeeds = async (...words: string[]): Promise<string> => {
     const { code, out } = await command(...words);
     expect(code, out).toBe(0);
@@ -61,35 +67,36 @@ describe.skipIf(envoy === undefined)("the job of the example, on a server and a 
 
   beforeAll(async () => {
     const ports = { server: await freePorts(), client: await freePorts() };
-    writeFileSync(join(folder, "server.hcl"), 'server { enabled = true }\nmesh { provider = "native" }');
+    const acl = "acl { enabled = true }";
+    writeFileSync(join(folder, "server.hcl"), `server { enabled = true }\n${acl}\nmesh { provider = "native" }`);
     const plugins = `plugin "raw_exec" { config { enabled = true } }\nplugin "envoy" { config { binary = "${envoy}" } }`;
     const client = `client { enabled = true, network_interface = "lo", cpu_total_compute = 4000, servers = ["127.0.0.1:${ports.server.rpc}"] }`;
-    writeFileSync(join(folder, "client.hcl"), `${client}\n${plugins}`);
-    start = async (name) =>
+    writeFileSync(join(folder, "client.hcl"), `${client}\n${acl}\n${plugins}`);
+    start = async (name, ...flags) =>
       agents.set(
         name,
         await AgentProcess.start(
-          ["-config", `${name}.hcl`, "-data-dir", join(folder, name)],
+          ["-config", `${name}.hcl`, "-data-dir", join(folder, name), ...flags],
           folder,
           ports[name],
-          name === "server" ? "health" : "node",
+          name === "server" ? "health" : "started",
         ),
       );
     await start("server");
-    await start("client");
     address = agents.get("server")!.address;
+    await agents.get("server")!.call("/v1/acl/bootstrap", { BootstrapSecret: secret });
+    const introduction = /[\w-]{20,}\.[\w-]+\.[\w-]+/.exec(await succeeds("node", "intro", "create"));
+    await start("client", "-client-intro-token", String(introduction));
     await Promise.all([
       succeeds("intention", "create", "web", "api"),
       succeeds("job", "run", "-detach", "shop.drover.hcl"),
     ]);
     await until(
       "all services are registered",
-      async () => (await agents.get("server")!.call<unknown[]>("/v1/job/shop/services")).length === 3,
+      async () => (await read<unknown[]>("/v1/job/shop/services")).length === 3,
     );
-    const stubs = await agents.get("server")!.call<{ ID: string }[]>("/v1/job/shop/allocations");
-    allocations = await Promise.all(
-      stubs.map(({ ID }) => agents.get("server")!.call<Allocation>(`/v1/allocation/${ID}`)),
-    );
+    const stubs = await read<{ ID: string }[]>("/v1/job/shop/allocations");
+    allocations = await Promise.all(stubs.map(({ ID }) => read<Allocation>(`/v1/allocation/${ID}`)));
     await until("web reaches api", async () => (await call("web")) === "200");
   });
 
@@ -98,6 +105,15 @@ describe.skipIf(envoy === undefined)("the job of the example, on a server and a 
     await drover(["agent", "stop-tasks", "-data-dir", join(folder, "client")], folder);
     killStrays(folder);
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  test("shows a proxy only to tokens, and gives certificates and news only to nodes", async () => {
+    const proxies = `/v1/client/allocation/${allocations[0]!.ID}/proxies`;
+    expect(await read(proxies)).toMatchObject([{ State: "connected" }]);
+    const post = { method: "POST", body: "{}" };
+    const refused = [send(proxies, ""), send("/v1/mesh/ca/sign", secret, post), send("/v1/mesh/watch", secret, post)];
+    // An allocation that the caller may not read seems not to exist.
+    expect((await Promise.all(refused)).map(({ status }) => status)).toEqual([404, 403, 403]);
   });
 
   test("loses no request while the client and the server are killed and the root is rotated", async () => {
