@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "#core/base";
-import type { Encoder } from "./encode.ts";
+import type { EncodedResource, Encoder } from "./encode.ts";
 import { type MeshSnapshot, meshResources } from "./mesh-snapshot.ts";
 import { encodeSet } from "./resource-set.ts";
 import { endpointResources, type Resource, unique } from "./resources/build.ts";
@@ -37,7 +37,16 @@ export function configurationOf(
   const resources = meshResources(snapshot);
   const sound = checkSound(resources);
   const set = sound.ok ? encodeSet(resources, encoder) : sound;
-  return set.ok ? ok({ resources, set: set.value, outline }) : set;
+  return set.ok ? ok({ resources: resources.map((each) => shared(each, set.value)), set: set.value, outline }) : set;
+}
+
+/** The first resource with each content. Proxies keep that one instead of their own copy, which saves most of their memory. */
+const originals = new WeakMap<EncodedResource, Resource>();
+
+function shared(resource: Resource, set: ResourceSet): Resource {
+  const encoded = set[resource.kind].get(resource.name) as EncodedResource;
+  if (!originals.has(encoded)) originals.set(encoded, resource);
+  return originals.get(encoded) as Resource;
 }
 
 /** Separates the upstreams, from which all endpoints of a sidecar or an ingress gateway follow, from the rest. */

@@ -59,7 +59,7 @@ const KEPT_LENGTH_MAX = 32 * 1024 * 1024;
 /** Encodes resources and remembers the results, so that equal resources are encoded only once. */
 export class Encoder {
   readonly #kept = new Map<string, EncodedResource>();
-  /** Finds a resource that several proxies share, without turning it into a key first. */
+  /** Finds the endpoints that several proxies share, without turning them into a key first. */
   readonly #byIdentity = new WeakMap<object, EncodedResource>();
   readonly #registry = typedConfigRegistry();
   #keptLength = 0;
@@ -78,7 +78,7 @@ export class Encoder {
     const known = this.#byIdentity.get(resource.json);
     if (known) return ok(known);
     const encoded = this.#encodeContent(resource);
-    if (encoded.ok) this.#byIdentity.set(resource.json, encoded.value);
+    if (encoded.ok && resource.kind === "endpoint") this.#byIdentity.set(resource.json, encoded.value);
     return encoded;
   }
 

@@ -116,11 +116,7 @@ export class WorkloadProxy implements Disposable {
 
   /** Returns the resources of the newest configuration that Envoy has acknowledged. */
   acknowledged(): readonly Resource[] {
-    const { resources = [], set } = this.#sent ?? {};
-    const { id } = this.#request.proxy;
-    return resources.filter(
-      ({ kind, name }) => this.#ads.acceptedVersion(id, kind, name) === set?.[kind].get(name)?.version,
-    );
+    return (this.#sent?.resources ?? []).filter((resource) => this.#isAcknowledged(resource));
   }
 
   /** Sends requests to Envoy's admin interface, for example for its counters. */
@@ -205,7 +201,11 @@ export class WorkloadProxy implements Disposable {
     if (!this.#sent || !this.#ads.status(this.#request.proxy.id).isConnected) return false;
     // A proxy without listeners needs no acknowledgements. Envoy asks for certificates only if something uses them, so
     // it might never acknowledge all resources.
-    return this.#sent.set.listener.size === 0 || this.acknowledged().length === this.#sent.resources.length;
+    return this.#sent.set.listener.size === 0 || this.#sent.resources.every((each) => this.#isAcknowledged(each));
+  }
+
+  #isAcknowledged({ kind, name }: Resource): boolean {
+    return this.#ads.acceptedVersion(this.#request.proxy.id, kind, name) === this.#sent?.set[kind].get(name)?.version;
   }
 
   #refused(): ReturnType<typeof refusedIn> {
