@@ -40,7 +40,7 @@ export function configurationOf(
   return set.ok ? ok({ resources: resources.map((each) => shared(each, set.value)), set: set.value, outline }) : set;
 }
 
-/** The first resource with each content. Proxies keep that one instead of their own copy, which saves most of their memory. */
+/** The first resource with each content. Proxies keep that one instead of their own copy, to save memory. */
 const originals = new WeakMap<EncodedResource, Resource>();
 
 function shared(resource: Resource, set: ResourceSet): Resource {

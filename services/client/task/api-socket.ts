@@ -40,9 +40,10 @@ export async function openTaskSocket(
   places: TaskPlaces,
   name: string,
   serve: (socket: Socket) => void,
+  { pauseOnConnect = false } = {},
 ): Promise<Result<Disposable>> {
   const connections = new Set<Socket>();
-  const server = createServer({ allowHalfOpen: true }, (socket) => {
+  const server = createServer({ allowHalfOpen: true, pauseOnConnect }, (socket) => {
     connections.add(socket.once("close", () => connections.delete(socket)));
     serve(socket);
   });

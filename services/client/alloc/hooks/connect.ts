@@ -118,7 +118,10 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     proxies.changed(task.name);
   };
   control.keepOpen(proxies.add(task.name, served.value));
-  const socket = await openTaskSocket(taskPlaces, ADS_SOCKET, (connection) => served.value.accept(connection));
+  // While a connection waits for its turn, Envoy's large first request stays in the kernel.
+  const socket = await openTaskSocket(taskPlaces, ADS_SOCKET, (connection) => served.value.accept(connection), {
+    pauseOnConnect: true,
+  });
   if (socket.ok) control.keepOpen(socket.value);
   return socket.ok ? served : socket;
 }
