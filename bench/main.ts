@@ -13,6 +13,7 @@ import { liveTemplates } from "./live-templates.ts";
 import { run as logCommits } from "./log-commits.ts";
 import { run as logRecovery } from "./log-recovery.ts";
 import { mesh } from "./mesh.ts";
+import { meshAgent } from "./mesh-agent.ts";
 import { agentStart, memory, start, version } from "./processes.ts";
 import { run as raftEntries } from "./raft-entries.ts";
 import { raftSeeds } from "./raft-seeds.ts";
@@ -61,6 +62,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     tasks,
     jobspec,
     mesh,
+    "mesh-agent": meshAgent,
     template: async () => template(write),
     templates: liveTemplates,
     "raft-entries": async () => raftEntries(write),

@@ -18,6 +18,7 @@ const typeOf = {
   listener: "type.googleapis.com/envoy.config.listener.v3.Listener",
   route: "type.googleapis.com/envoy.config.route.v3.RouteConfiguration",
 } as const;
+const SECRET = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret";
 
 export interface Order {
   readonly socket: string;
@@ -25,6 +26,11 @@ export interface Order {
   /** The number of connections that are opened at the same time. */
   readonly width: number;
   readonly hasListeners: boolean;
+  /**
+   * Set for the proxies of an agent. Each then has the socket `SOCKET.NUMBER`, belongs to one of this many services in
+   * turn, and asks for the certificate of that service.
+   */
+  readonly callers?: number;
 }
 
 export type Report =
@@ -46,7 +52,7 @@ function realNode(): Buffer {
   return Buffer.from(toBinary(NodeSchema, create(NodeSchema, { cluster: "bench", extensions })));
 }
 
-/** All proxies of one order. Their configurations are alike, so only one of them has to decode the responses. */
+/** All proxies of one order. Only one proxy of each service has to decode the responses, because the others get alike ones. */
 class Fleet {
   readonly order: Order;
   readonly node = realNode();
@@ -86,8 +92,9 @@ class Fleet {
   }
 
   /** Returns the request for the resources that depend on those in a response. */
-  subscription(typeUrl: string, response: Uint8Array): Uint8Array {
-    const known = this.#subscriptions.get(typeUrl);
+  subscription(typeUrl: string, caller: number, response: Uint8Array): Uint8Array {
+    const key = `${caller} ${typeUrl}`;
+    const known = this.#subscriptions.get(key);
     if (known) return known;
     const { resources } = fromBinary(DeltaDiscoveryResponseSchema, response);
     const names = resources.map(({ name }) => name.split(":", 1)[0] ?? "").filter((name) => name !== "local_app");
@@ -95,7 +102,7 @@ class Fleet {
       DeltaDiscoveryRequestSchema,
       create(DeltaDiscoveryRequestSchema, { typeUrl, resourceNamesSubscribe: names }),
     );
-    this.#subscriptions.set(typeUrl, made);
+    this.#subscriptions.set(key, made);
     return made;
   }
 }
@@ -105,15 +112,18 @@ class Envoy {
   readonly #fleet: Fleet;
   readonly #stream: RawGrpcStream;
   readonly #missing: Set<string>;
+  readonly #caller: number;
   #buffered: Buffer[] = [];
   #resolve: () => void = () => undefined;
 
   constructor(at: number, fleet: Fleet) {
-    const { hasListeners, socket } = fleet.order;
+    const { hasListeners, socket, callers } = fleet.order;
     this.#fleet = fleet;
     this.#missing = new Set(hasListeners ? Object.values(typeOf) : [typeOf.cluster, typeOf.endpoint]);
+    if (callers) this.#missing.add(SECRET);
+    this.#caller = at % (callers ?? 1);
     this.configured = new Promise((resolve) => (this.#resolve = resolve));
-    this.#stream = new RawGrpcStream(socket, PATH, (bytes) => this.#take(bytes));
+    this.#stream = new RawGrpcStream(callers ? `${socket}.${at}` : socket, PATH, (bytes) => this.#take(bytes));
     const id = field(1, Buffer.from(`node-${at}`));
     this.#send(field(1, Buffer.concat([id, fleet.node])), field(2, Buffer.from(typeOf.cluster)));
   }
@@ -141,12 +151,19 @@ class Envoy {
     this.#fleet.count(bytes.length);
     const isFirst = this.#missing.delete(typeUrl);
     // Subscriptions to dependent resources come before the acknowledgement, as in Envoy.
-    if (isFirst && typeUrl === typeOf.cluster) this.#send(this.#fleet.subscription(typeOf.endpoint, bytes));
-    if (isFirst && typeUrl === typeOf.listener) this.#send(this.#fleet.subscription(typeOf.route, bytes));
+    if (isFirst && typeUrl === typeOf.cluster)
+      this.#send(this.#fleet.subscription(typeOf.endpoint, this.#caller, bytes));
+    if (isFirst && typeUrl === typeOf.cluster && this.#missing.has(SECRET)) this.#askForSecrets();
+    if (isFirst && typeUrl === typeOf.listener) this.#send(this.#fleet.subscription(typeOf.route, this.#caller, bytes));
     this.#send(field(2, Buffer.from(typeUrl)), field(6, Buffer.from(nonce)));
     if (isFirst && typeUrl === typeOf.cluster && this.#fleet.order.hasListeners)
       this.#send(field(2, Buffer.from(typeOf.listener)));
     if (this.#missing.size === 0) this.#resolve();
+  }
+
+  #askForSecrets(): void {
+    const names = ["roots", `leaf:caller-${this.#caller}`].map((name) => field(3, Buffer.from(name)));
+    this.#send(field(2, Buffer.from(SECRET)), ...names);
   }
 }
 

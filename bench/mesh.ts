@@ -2,10 +2,6 @@
  * Measures the control plane of the mesh with many Envoy proxies. The control plane runs in this process and serves
  * prepared snapshots. The proxies are simulated in a child process.
  */
-import { type ChildProcess, fork } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { createLogger, systemTimers } from "#cli/platform";
 import {
@@ -18,15 +14,13 @@ import {
   resourcesOf,
   samples,
 } from "#integrations/envoy";
-import type { Order, Report } from "./mesh-client.ts";
+import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";
 import { report } from "./ratio.ts";
 
-const CLIENT = join(import.meta.dirname, "mesh-client.js");
 const SERVICES = 1_000;
 const STREAMS = 1_000;
 const RECONNECTING = 5_000;
 const UPSTREAMS_EACH = 10;
-const LIMIT_MS = 60_000;
 
 /**
  * Changes one endpoint, and measures how much is encoded and sent, and when the last proxy has it. Then measures
@@ -43,8 +37,8 @@ async function oneChange(): Promise<boolean> {
   const set = world.encode(resources);
   for (let at = 0; at < STREAMS; at++) world.ads.set(`node-${at}`, set);
   const before = memoryMib();
-  await world.order({ streams: STREAMS, width: 16, hasListeners: false });
-  await world.until("configured");
+  await world.proxies.order({ streams: STREAMS, width: 16, hasListeners: false });
+  await world.proxies.report("configured");
   const memoryKib = ((memoryMib() - before) * 1024) / STREAMS;
 
   const changed = moved(resources);
@@ -53,9 +47,11 @@ async function oneChange(): Promise<boolean> {
   const next = encodeOne(world.encoder, set, changed);
   for (let at = 0; at < STREAMS; at++) world.ads.set(`node-${at}`, next.set);
   const setMs = performance.now() - beganMs;
-  await world.until("every node has acknowledged it", world.hasAll(next.resource, STREAMS));
+  const { kind, name, version } = next.resource;
+  const hasAccepted = (at: number): boolean => world.ads.acceptedVersion(`node-${at}`, kind, name) === version;
+  await world.proxies.until("every node has acknowledged it", STREAMS, hasAccepted);
   const lastMs = performance.now() - beganMs;
-  const { bytes } = (await world.until("changed")) as Extract<Report, { kind: "changed" }>;
+  const { bytes } = await world.proxies.report("changed");
 
   const met = [
     report({ name: "resources encoded for one change", values: [world.encoder.encoded - encodedBefore], atMost: 1 }),
@@ -78,9 +74,9 @@ async function reconnects(): Promise<boolean> {
   const before = memoryMib();
   const delay = monitorEventLoopDelay({ resolution: 5 });
   delay.enable();
-  await world.order({ streams: RECONNECTING, width: RECONNECTING, hasListeners: true });
+  await world.proxies.order({ streams: RECONNECTING, width: RECONNECTING, hasListeners: true });
   const cpuBefore = process.cpuUsage();
-  const { lastMs, cpuMs } = (await world.until("configured")) as Extract<Report, { kind: "configured" }>;
+  const { lastMs, cpuMs } = await world.proxies.report("configured");
   const { user, system } = process.cpuUsage(cpuBefore);
   delay.disable();
   const met = [
@@ -102,36 +98,19 @@ async function reconnects(): Promise<boolean> {
 class World implements Disposable {
   readonly ads: AdsServer;
   readonly encoder = new Encoder();
-  readonly #folder = mkdtempSync(join(tmpdir(), "drover-bench-mesh-"));
-  readonly #child: ChildProcess;
-  readonly #reports = new Map<string, Report>();
-  #isChanged: (() => void) | undefined;
+  readonly proxies = new SimulatedProxies();
 
   private constructor() {
     const logger = createLogger({ level: "warn", json: false, descriptor: 2, nowMs: () => Date.now() });
-    this.ads = new AdsServer({ logger, timers: systemTimers, changed: () => this.#isChanged?.() });
-    this.#child = fork(CLIENT, { execArgv: ["--max-old-space-size=4096"] });
-    this.#child.on("message", (said: Report) => {
-      this.#reports.set(said.kind, said);
-      this.#isChanged?.();
-    });
+    this.ads = new AdsServer({ logger, timers: systemTimers, changed: () => this.proxies.changed() });
   }
 
   static async start(): Promise<World> {
     const world = new World();
-    const listening = await world.ads.listen(world.#socket);
+    const listening = await world.ads.listen(world.proxies.socket);
     if (!listening.ok) throw new Error(listening.failure.message);
-    await world.until("ready");
+    await world.proxies.report("ready");
     return world;
-  }
-
-  get #socket(): string {
-    return join(this.#folder, "ads.sock");
-  }
-
-  async order(order: Omit<Order, "socket">): Promise<void> {
-    this.#child.send({ ...order, socket: this.#socket });
-    await Promise.resolve();
   }
 
   encode(resources: readonly Resource[]): ResourceSet {
@@ -140,38 +119,9 @@ class World implements Disposable {
     return set.value;
   }
 
-  /**
-   * Returns a function that says whether all nodes have accepted a resource. A node that has accepted it is not checked
-   * again.
-   */
-  hasAll({ kind, name, version }: EncodedResource, nodes: number): () => boolean {
-    let at = 0;
-    return () => {
-      while (at < nodes && this.ads.acceptedVersion(`node-${at}`, kind, name) === version) at++;
-      return at === nodes;
-    };
-  }
-
-  /** Waits for a report of the clients, or until `isThere` returns true. */
-  until(what: string, isThere?: () => boolean): Promise<Report | undefined> {
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`${what}: not within ${LIMIT_MS / 1000} s`)), LIMIT_MS);
-      const look = (): void => {
-        const said = this.#reports.get(what);
-        if (!(isThere ? isThere() : said)) return;
-        clearTimeout(timer);
-        this.#isChanged = undefined;
-        resolve(said);
-      };
-      this.#isChanged = look;
-      look();
-    });
-  }
-
   [Symbol.dispose](): void {
-    this.#child.kill("SIGKILL");
+    this.proxies[Symbol.dispose]();
     this.ads.close();
-    rmSync(this.#folder, { recursive: true, force: true });
   }
 }
 
@@ -202,15 +152,6 @@ function encodeOne(
   if (!encoded.ok) throw new Error(encoded.failure.message);
   const resource = encoded.value;
   return { set: { ...set, endpoint: new Map([...set.endpoint, [resource.name, resource]]) }, resource };
-}
-
-/**
- * The size of the shortest possible response with this resource: its content, its name, its version, and its type URL,
- * which appears twice.
- */
-function neededBytes({ name, version, bytes }: EncodedResource): number {
-  const type = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment";
-  return bytes.length + name.length + version.length + 2 * type.length;
 }
 
 function memoryMib(): number {
