@@ -32,8 +32,12 @@ export class ConnectRegion {
   }
 
   async stop(): Promise<void> {
-    // Some parts are missing if the start has failed.
-    await this.machine.stop().finally(() => Promise.all([this.consul?.stop(), this.docker?.stop()]));
+    try {
+      await this.machine.stop();
+    } finally {
+      // Some parts are missing if the start has failed.
+      await Promise.all([this.consul?.stop(), this.docker?.stop()]);
+    }
   }
 
   allow(SourceName: string, DestinationName: string): Promise<unknown> {
