@@ -68,7 +68,7 @@ async function reconnects(shape: Shape): Promise<boolean> {
 
 /** A region with one node, which serves all proxies. */
 class BusyNode implements Disposable {
-  readonly region = new NativeRegion("global", { ...systemClock, ...systemTimers });
+  readonly region = new NativeRegion("global", undefined, undefined, { ...systemClock, ...systemTimers });
   readonly encoder = new Encoder();
   readonly clients = new SimulatedProxies();
   readonly proxies: WorkloadProxy[] = [];

@@ -54,7 +54,9 @@ export function proxiesOf(store: Store, namespace: string, name: string, selects
 
 /** Whether a registered service has sidecars, or a terminating gateway that serves it. */
 export function isInMesh(store: Store, namespace: string, name: string): boolean {
-  return store.services.meshRoleOf(namespace, name) === "proxy" || terminatingGatewaysOf(store, namespace, name).length > 0;
+  return (
+    store.services.meshRoleOf(namespace, name) === "proxy" || terminatingGatewaysOf(store, namespace, name).length > 0
+  );
 }
 
 function terminatingGatewaysOf(store: Store, namespace: string, name: string): string[] {

@@ -22,7 +22,9 @@ const random = new Prng(1);
 
 function offered(name: string, port: number): OfferedService[] {
   const place = { address: "10.0.0.1", port, tags: [] };
-  return [{ key: name, name, ...place, notReady: false, mesh: { kind: "proxy", ...place, meta: {}, weight: 1 } }];
+  return [
+    { key: name, name, ...place, notReady: false, mesh: { kind: "proxy", ...place, meta: {}, weight: 1, wan: "" } },
+  ];
 }
 
 /** Runs a job of 1,000 allocations, each of which offers the service that `nameOf` chooses. */
@@ -56,6 +58,7 @@ function costOf(region: NativeRegion, requests: number, change: () => void) {
     namespace: "default",
     name: "api",
     detail: "",
+    region: "",
     version: "",
   }));
   for (const { Position, Version } of ask(wanted)) wanted[Position]!.version = Version;

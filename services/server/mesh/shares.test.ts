@@ -14,7 +14,7 @@ function twoTeams(meta: Record<string, string> = {}): NativeRegion {
 
 /** Returns subjects that all select every instance of the service. */
 function subsets(namespace: string, count: number): MeshSubject[] {
-  const subject = { topic: "proxies", namespace, name: "api", version: "" } as const;
+  const subject = { topic: "proxies", namespace, name: "api", region: "", version: "" } as const;
   return Array.from({ length: count }, (_, at) => ({ ...subject, detail: `Service.Port != ${at}` }));
 }
 
