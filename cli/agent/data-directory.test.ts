@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
-import { chownSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { openDataDirectory } from "./data-directory.ts";
 
@@ -16,6 +16,24 @@ test.runIf(process.getuid?.() === 0)("an agent leaves no files in the data direc
   expect(readdirSync(root)).toEqual(["version"]);
   rmSync(root, { recursive: true });
 });
+
+test.for(["server/raft/raft.db", "server/node-id", "client/state.db"])(
+  "a data directory with Nomad's %s is refused and left as it is, unless Drover has used it before",
+  (name) => {
+    const root = mkdtempSync(join(tmpdir(), "drover-data-"));
+    const path = join(root, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, "");
+    const before = readdirSync(root, { recursive: true });
+    expect(openDataDirectory(root, {})).toMatchObject({
+      failure: { message: `${path} belongs to the state of a Nomad agent, which Drover cannot read` },
+    });
+    expect(readdirSync(root, { recursive: true })).toEqual(before);
+    writeFileSync(join(root, "version"), "1\n");
+    expect(openDataDirectory(root, {})).toMatchObject({ ok: true });
+    rmSync(root, { recursive: true });
+  },
+);
 
 test.skipIf(process.platform !== "linux")(
   "a data directory that cannot be created is refused, and nothing hangs",

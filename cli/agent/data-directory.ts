@@ -34,7 +34,8 @@ export function devDirectory(): string {
 }
 
 /**
- * Locks the data directory and creates its folders. A directory that a newer version of Drover has written is refused.
+ * Locks the data directory and creates its folders. A directory that Nomad or a newer version of Drover has written is
+ * refused.
  */
 export function openDataDirectory(
   root: string,
@@ -44,6 +45,9 @@ export function openDataDirectory(
     makeFolder(root, 0o711);
     const owner = statSync(join(root, VERSION_FILE), { throwIfNoEntry: false })?.uid ?? ownUid();
     if (owner !== ownUid()) return refuseOwner(root, owner);
+    const clientState = overrides.state ?? join(root, "client");
+    const foreign = foreignState(root, clientState);
+    if (foreign !== undefined) return refuseForeign(foreign);
     const locked = lockDataDirectory(root);
     if (!locked.ok) return locked;
     const version = readVersion(join(root, VERSION_FILE));
@@ -59,7 +63,7 @@ export function openDataDirectory(
       raft: join(root, "server", "raft"),
       snapshots: join(root, "server", "snapshots"),
       keystore: join(root, "server", "keystore"),
-      clientState: overrides.state ?? join(root, "client"),
+      clientState,
       allocations: overrides.alloc ?? join(root, "alloc"),
     };
     for (const folder of [directory.raft, directory.snapshots, directory.clientState]) makeFolder(folder, 0o700);
@@ -97,6 +101,23 @@ function refuseOwner(root: string, owner: number): Result<never> {
   return err("denied", `data directory ${root} belongs to another user (${owner})`, {
     field: "data_dir",
     hint: `run this as that user, or take ownership of the files: chown -R ${ownUid()} ${root}`,
+  });
+}
+
+/**
+ * Finds a file of Nomad's state, to which an old configuration still points. A directory that Drover has used before is
+ * not searched, because its agent must be able to take over its tasks.
+ */
+function foreignState(root: string, clientState: string): string | undefined {
+  if (existsSync(join(root, VERSION_FILE))) return undefined;
+  const server = join(root, "server");
+  return [join(server, "raft", "raft.db"), join(server, "node-id"), join(clientState, "state.db")].find(existsSync);
+}
+
+/** Without this refusal, the agent would start with no jobs, and mix its files with those of Nomad. */
+function refuseForeign(path: string): Result<never> {
+  return err("invalid", `${path} belongs to the state of a Nomad agent, which Drover cannot read`, {
+    hint: "give Drover its own data_dir (and client.state_dir, if that is set), stop the jobs in Nomad, and run their files again",
   });
 }
 
