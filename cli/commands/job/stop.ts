@@ -1,6 +1,6 @@
-import { product, shortId } from "#core/base";
+import { failure, product, shortId } from "#core/base";
 import { AllocListStub, JobDeregisterResponse } from "#core/model";
-import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
+import { type Command, confirm, type Context, fail, failUsage, hint } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
 
@@ -18,7 +18,11 @@ export const command: Command = {
     { name: "no-shutdown-delay", type: "bool", help: "Stops without waiting for shutdown_delay." },
     { name: "purge", type: "bool", help: "Removes the job and its history at once." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
-    { name: "yes", type: "bool", help: "Has no effect, because this command never asks for confirmation." },
+    {
+      name: "yes",
+      type: "bool",
+      help: "Does not ask for confirmation if the argument is only the beginning of an id.",
+    },
   ],
   run,
 };
@@ -38,6 +42,10 @@ async function stop(context: Context, wanted: string): Promise<number> {
   const found = await findJob(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
+  if (id !== wanted && !(await acceptsPrefix(context, id))) {
+    const message = `No job has the id ${JSON.stringify(wanted)}, and ${JSON.stringify(id)} was not stopped`;
+    return fail(context, "", failure("cancelled", message, { hint: "write the whole id, or confirm with -yes" }));
+  }
   const answer = await context.api.read("job.deregister", JobDeregisterResponse, {
     params: { id },
     query: {
@@ -65,6 +73,12 @@ async function stop(context: Context, wanted: string): Promise<number> {
   const code = await followChange(context, found.value, answer.value);
   if (code === 0) await hintAtRemaining(context, id, namespace);
   return code;
+}
+
+/** Once `web` has been purged, the same command finds `web-db`, which the user may not have meant. */
+async function acceptsPrefix(context: Context, id: string): Promise<boolean> {
+  if (context.flags.bool("yes")) return true;
+  return process.stdin.isTTY === true && confirm(context, `Are you sure you want to stop job ${JSON.stringify(id)}?`);
 }
 
 /** A complete evaluation does not mean that the tasks have ended. They may be slow, or their node may be away. */

@@ -234,3 +234,13 @@ test("scheduler settings can be changed one at a time, and an outdated -check-in
   expect([odd.code, odd.out]).toEqual([1, expect.stringContaining("use true or false")]);
   expect(await set("-pause-eval-broker=false")).toMatchObject({ code: 0 });
 });
+
+test("job stop needs a confirmation for a job of which only the beginning was named", async () => {
+  writeFileSync(join(folder, "shop-db.hcl"), job({ id: "shop-db" }));
+  await cli(agent.address, "job", "run", "-detach", "shop-db.hcl");
+  expect(await cli(agent.address, "job", "stop", "-purge", "-detach", "shop")).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('No job has the id "shop", and "shop-db" was not stopped') as string,
+  });
+  expect(await cli(agent.address, "job", "stop", "-purge", "-detach", "-yes", "shop")).toMatchObject({ code: 0 });
+});
