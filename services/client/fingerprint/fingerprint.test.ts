@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { fingerprintMachine } from "#client/fingerprint";
+import { fingerprintMachine, reservationWarnings } from "#client/fingerprint";
 import type { Driver } from "#client/driver/contract";
 import { clientConfig } from "#test/clients";
 
@@ -25,6 +25,13 @@ const fingerprint = async (changes = {}, drivers: readonly Driver[] = []) => {
   if (!found.ok) throw new Error(found.failure.message);
   return found.value;
 };
+
+test("a reservation that leaves nothing for tasks gives a warning", async () => {
+  const reserved = { cpuMhz: 500, memoryMib: 8192, diskMib: 0, ports: "", cores: [] };
+  expect(reservationWarnings(await fingerprint({ reserved }))).toEqual([
+    "client.reserved leaves no memory for tasks: it reserves 8192 MiB, and the node has 4096 MiB",
+  ]);
+});
 
 test("the configuration takes precedence, and everything else is measured", async () => {
   const fixed = await fingerprint({

@@ -142,6 +142,21 @@ function reservableCores({ reservableCores: wanted }: FingerprintConfig): readon
   return wanted?.filter((core) => usable.includes(core)) ?? usable;
 }
 
+/** A node that reserves all of a resource is ready, but takes no task. A wrong unit is the usual cause. */
+export function reservationWarnings({ resources, reserved }: Fingerprint): string[] {
+  const amounts = [
+    { noun: "CPU", unit: "MHz", kept: reserved.cpu.cpuShares, total: resources.cpu.cpuShares },
+    { noun: "memory", unit: "MiB", kept: reserved.memory.memoryMb, total: resources.memory.memoryMb },
+    { noun: "disk", unit: "MiB", kept: reserved.disk.diskMb, total: resources.disk.diskMb },
+  ];
+  return amounts
+    .filter(({ kept, total }) => kept > 0 && kept >= total)
+    .map(
+      ({ noun, unit, kept, total }) =>
+        `client.reserved leaves no ${noun} for tasks: it reserves ${kept} ${unit}, and the node has ${total} ${unit}`,
+    );
+}
+
 function reservedOf({ reserved }: FingerprintConfig, mhzPerCore: number): NodeReservedResources {
   // Reserved cores also count as reserved CPU.
   const cpuShares = Math.max(reserved.cpuMhz, reserved.cores.length * mhzPerCore);

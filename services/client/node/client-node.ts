@@ -10,7 +10,7 @@ import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { AgentConsul } from "#client/consul";
 import type { Driver } from "#client/driver/contract";
-import { fingerprintMachine, watchDriver } from "#client/fingerprint";
+import { fingerprintMachine, reservationWarnings, watchDriver } from "#client/fingerprint";
 import { Disks } from "#client/migration";
 import { Networks } from "#client/network";
 import { SupervisorLink } from "#client/supervisor";
@@ -228,6 +228,7 @@ export class ClientNode {
       options.clock.nowMs(),
     );
     if (!fingerprint.ok) return fingerprint;
+    for (const warning of reservationWarnings(fingerprint.value)) logger.log("warn", warning);
 
     const node = nodeRecord(config, identity.value, fingerprint.value);
     const networks = await Networks.open({ config: config.network, stateDirectory, drivers, timers, logger });
