@@ -19,7 +19,8 @@ export interface BinarySearch {
  */
 export function findBinary(search: BinarySearch): Result<string> {
   let refusal: string | undefined;
-  for (const candidate of binaryCandidates(search)) {
+  const path = search.path.split(":").filter(maySearch).join(":");
+  for (const candidate of binaryCandidates({ ...search, path })) {
     const found = statOf(candidate);
     if (found === undefined) continue;
     const problem = typeof found === "string" ? found : problemOf(found, search.uid);
@@ -29,6 +30,14 @@ export function findBinary(search: BinarySearch): Result<string> {
   const isRelativePath = !isAbsolute(search.command) && search.command.includes("/");
   const place = isRelativePath ? " in the task's directory; write an absolute path for a program of the node" : "";
   return err("not_found", refusal ?? `binary "${search.command}" could not be found${place}`);
+}
+
+/**
+ * An agent often inherits a PATH with folders of another user. Such a folder must not be named in an error as if it held
+ * the program. Looking up `.` needs the same permission as looking up any other name.
+ */
+function maySearch(folder: string): boolean {
+  return typeof statOf(`${folder}/.`) === "object";
 }
 
 /** Makes a file in the task's folder executable, because a program that was downloaded as an artifact is not. */

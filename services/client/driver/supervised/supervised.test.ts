@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -31,6 +31,13 @@ describe("binary", () => {
     const inLocal = put("task/local/tool", 0o755);
     expect(find("tool")).toEqual({ ok: true, value: inLocal });
     expect(find("local/tool")).toEqual({ ok: true, value: inLocal });
+  });
+
+  test("a folder on the PATH that cannot be searched is not blamed for a missing command", () => {
+    // A loop of links also stops root, which may search every real folder.
+    rmSync(join(folder, "path"), { recursive: true });
+    symlinkSync("path", join(folder, "path"));
+    expect(find("nothing")).toMatchObject({ failure: { message: 'binary "nothing" could not be found' } });
   });
 
   test("the error says whether a command is missing or may not be executed", () => {
