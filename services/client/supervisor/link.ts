@@ -54,6 +54,8 @@ const lostRun: RunExit = { code: -1, signal: 0, unknownCause: "the supervisor's 
  * The timeout for an answer. It restarts as long as the supervisor sends other messages, because it may just be busy.
  */
 const ANSWER_MS = 15_000;
+/** The last part of `ANSWER_MS`, which has a timer of its own. */
+const LAST_READ_MS = 2_000;
 const ANSWER_TRIES = 20;
 const GREETING_MS = 5_000;
 const CONNECT_EVERY_MS = 20;
@@ -246,16 +248,16 @@ export class SupervisorLink {
 
   /**
    * Calls back when the supervisor has sent nothing for a while, or when the timeout has restarted `ANSWER_TRIES`
-   * times.
+   * times. After this process was suspended or blocked, timers fire before waiting input is read. The wait therefore
+   * has two parts, so that an answer that has long arrived is read during the second.
    */
   #awaitSilence(act: () => void): TimerHandle {
+    const { timers } = this.#options;
     let timer: TimerHandle;
     const wait = (triesLeft: number): void => {
       const heardBefore = this.#heardCount;
-      timer = this.#options.timers.after(ANSWER_MS, () => {
-        if (this.#heardCount === heardBefore || triesLeft === 0) act();
-        else wait(triesLeft - 1);
-      });
+      const judge = (): void => (this.#heardCount === heardBefore || triesLeft === 0 ? act() : wait(triesLeft - 1));
+      timer = timers.after(ANSWER_MS - LAST_READ_MS, () => (timer = timers.after(LAST_READ_MS, judge)));
     };
     wait(ANSWER_TRIES);
     return { cancel: () => timer.cancel() };

@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextIteration, setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { logIndexes } from "#client/log";
@@ -287,6 +287,17 @@ test("the retry of a start that timed out waits until the abandoned run has ende
   process.kill(pid, "SIGCONT");
   await repeating;
   expect(await exitOf("repeated")).toEqual({ code: 0, signal: 0 });
+});
+
+test("a start does not time out because the agent itself was suspended", async () => {
+  await start("first", "exec sleep 100");
+  // Continue in the phase of the event loop after which timers run before any input is read.
+  await nextIteration();
+  speed = 10;
+  const starting = link.start(request("paused", "exec sleep 100"), { exited: () => {} });
+  speed = 1;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
+  expect(await starting).toMatchObject({ ok: true });
 });
 
 test("no start times out while the supervisor works through many of them", async () => {
