@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { err, failureOf, type Logger, ok, type Result } from "#core/base";
 import { type Allocation, type ClientStatus, hasEnded, isBatchJob, type TaskGroup } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
+import type { AllocSnapshot } from "#core/runner";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
@@ -113,7 +114,7 @@ export class Allocations {
       // A finished allocation is reported again, because the last agent may have died between recording and reporting
       // its end.
       if (runner.isDone) this.#changed(runner.report);
-      else if (progress === undefined) fresh.push(runner);
+      else if (progress === undefined || isUntouched(progress)) fresh.push(runner);
       else this.#resume(runner);
     }
     for (const runner of fresh) this.#begin(runner);
@@ -361,7 +362,7 @@ export class Allocations {
     if (this.#unwanted.has(id)) queueMicrotask(() => void this.destroy(id));
   }
 
-  #create(allocation: Allocation, progress?: Parameters<typeof AllocRunner.create>[4]): Result<AllocRunner> {
+  #create(allocation: Allocation, progress?: AllocSnapshot): Result<AllocRunner> {
     const { environment, store } = this.#options;
     const created = AllocRunner.create(
       allocation,
@@ -413,6 +414,11 @@ function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Al
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
+}
+
+/** Whether an allocation has yet to begin. One that waits has stored progress if the servers have changed it. */
+function isUntouched({ beganAtMs, isStopping, tasks }: AllocSnapshot): boolean {
+  return beganAtMs === 0 && !isStopping && Object.values(tasks).every(({ phase }) => phase === "waiting");
 }
 
 /** Whether the servers have accepted a report that the allocation has ended by itself. */

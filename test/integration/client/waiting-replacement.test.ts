@@ -1,0 +1,61 @@
+/** These tests disturb a replacement while it waits for its predecessor on the same node. */
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { Allocation } from "#core/model";
+import type { ClientConfig, ClientNode } from "#client/node";
+import {
+  allocationOf,
+  clientConfig,
+  eventually,
+  jobOf,
+  RememberingServers,
+  shellTask,
+  startClient,
+} from "#test/clients";
+
+const ephemeralDisk = { sticky: true, migrate: false, sizeMb: 300 };
+const reader = jobOf("reader", "batch", [shellTask("main", "cat local/own; true")], { ephemeralDisk });
+const newId = (number: number): string => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
+
+let config: ClientConfig;
+let servers: RememberingServers;
+let client: ClientNode;
+let first: Allocation;
+let second: Allocation;
+
+beforeEach(async () => {
+  config = clientConfig();
+  servers = new RememberingServers();
+  client = await startClient({ config, link: servers });
+  const script = "trap '' INT; echo kept >local/own; while [ ! -e go ]; do sleep 0.05; done";
+  const writer = shellTask("main", script, { killTimeoutNs: 30e9 });
+  first = allocationOf(newId(1), jobOf("writer", "service", [writer], { ephemeralDisk }));
+  servers.place(first);
+  await eventually("the data is written", () => existsSync(inFirst("local/own")));
+  second = allocationOf(newId(2), reader, { previousAllocation: first.id });
+  servers.place({ ...first, desiredStatus: "stop" }, second);
+  await eventually("the replacement waits", () => client.allocations.waitingCount === 1);
+});
+
+afterEach(async () => {
+  await client.leave({ stopTasks: true, killTimeoutCapMs: 1000, deadlineMs: 2000, removeFiles: true });
+  rmSync(dirname(config.stateDirectory), { recursive: true });
+});
+
+const inFirst = (path: string): string => join(config.allocDirectory, first.id, "main", path);
+
+/** Lets the first allocation end, and returns what a replacement has found on its disk. */
+async function dataSeenBy({ id }: Allocation): Promise<string> {
+  writeFileSync(inFirst("go"), "");
+  await eventually("the replacement is complete", () => servers.updates.get(id)?.clientStatus === "complete");
+  return readFileSync(join(config.allocDirectory, id, "alloc/logs/main.stdout.0"), "utf8");
+}
+
+test("a replacement that was updated in place still waits after a restart of the agent", async () => {
+  servers.place({ ...second, job: { ...reader, version: 1 } });
+  await eventually("the update has arrived", () => client.allocations.get(second.id)?.allocation.job?.version === 1);
+  await client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+  client = await startClient({ config, link: servers });
+  expect(await dataSeenBy(second)).toBe("kept\n");
+});
