@@ -130,6 +130,11 @@ export class AllocRunner {
     return this.#machine.isStopping;
   }
 
+  /** False while the allocation waits for its predecessor, and if it was stopped during that wait. */
+  get hasBegun(): boolean {
+    return this.#machine.beganAtMs !== 0;
+  }
+
   /** Whether the servers want this allocation to run. */
   get isWanted(): boolean {
     return this.#allocation.desiredStatus === "run" && this.#allocation.clientStatus !== "lost";

@@ -56,7 +56,8 @@ export class ClientCommands {
     if (runner.value.isDone || runner.value.isStopping)
       return err("invalid", "restart of an alloc that should not run");
     if (allTasks) {
-      runner.value.restartAll();
+      // An allocation that waits for its predecessor has nothing to restart, and must not begin early.
+      if (runner.value.hasBegun) runner.value.restartAll();
       return ok(undefined);
     }
     if (task === "") {

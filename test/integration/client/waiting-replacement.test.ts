@@ -59,3 +59,8 @@ test("a replacement that was updated in place still waits after a restart of the
   client = await startClient({ config, link: servers });
   expect(await dataSeenBy(second)).toBe("kept\n");
 });
+
+test("a restart of all tasks does not begin a replacement early", async () => {
+  expect(client.commands.restart(second.id, "", true).ok).toBe(true);
+  expect(await dataSeenBy(second)).toBe("kept\n");
+});
