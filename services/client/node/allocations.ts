@@ -300,9 +300,15 @@ export class Allocations {
     if (!runner.isWanted) return runner.stop(true);
     const occupant = this.#occupantOf(runner.allocation);
     if (occupant) return this.#wait(occupant, runner);
-    const previous = this.#runners.get(runner.allocation.previousAllocation);
+    const previous = this.#dataSourceOf(runner.allocation);
     if (previous) this.#replace(previous, runner, false);
     else runner.begin();
+  }
+
+  /** Finds the predecessor that has the data. One that was stopped before it began has never received it. */
+  #dataSourceOf({ previousAllocation }: Allocation): AllocRunner | undefined {
+    const previous = this.#runners.get(previousAllocation);
+    return previous?.hasBegun === false ? (this.#dataSourceOf(previous.allocation) ?? previous) : previous;
   }
 
   /**

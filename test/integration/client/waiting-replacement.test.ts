@@ -64,3 +64,10 @@ test("a restart of all tasks does not begin a replacement early", async () => {
   expect(client.commands.restart(second.id, "", true).ok).toBe(true);
   expect(await dataSeenBy(second)).toBe("kept\n");
 });
+
+test("the data of a sticky disk passes over a replacement that never began", async () => {
+  const third = allocationOf(newId(3), reader, { previousAllocation: second.id });
+  servers.place({ ...second, desiredStatus: "stop" }, third);
+  await eventually("the third has arrived", () => client.allocations.get(third.id));
+  expect(await dataSeenBy(third)).toBe("kept\n");
+});
