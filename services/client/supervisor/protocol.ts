@@ -1,4 +1,5 @@
 import { err, type FailureCode, ok, type Result } from "#core/base";
+import type { ProcessIdentity } from "#client/process";
 
 /**
  * The protocol between agent and supervisor on a Unix socket. Each frame consists of a big-endian 32-bit length and
@@ -17,6 +18,14 @@ export interface OutputRules {
   readonly prefix: string;
   readonly maxFiles: number;
   readonly maxFileSizeBytes: number;
+}
+
+/** The user and the network in which a run was started. The supervisor only keeps them for the next agent. */
+export interface RunAccess {
+  /** The user as the job names it. It is empty for the agent's own user. */
+  readonly user: string;
+  /** Undefined if the run uses the network of the node. */
+  readonly namespacePath?: string | undefined;
 }
 
 export interface RunRequest {
@@ -42,6 +51,7 @@ export interface RunRequest {
    * through `CONTAINER_INIT`. The folder `bundle` exists as long as the container.
    */
   readonly container?: { readonly bundle: string; readonly spec: object } | undefined;
+  readonly access?: RunAccess | undefined;
 }
 
 /**
@@ -63,6 +73,9 @@ export interface RunStatus {
   readonly exit?: RunExit | undefined;
   readonly cgroup?: string | undefined;
   readonly bundle?: string | undefined;
+  /** The shell around the task. Supervisors that an older agent has started send neither this nor `access`. */
+  readonly shell?: ProcessIdentity | null;
+  readonly access?: RunAccess | undefined;
 }
 
 export type Request =

@@ -11,7 +11,7 @@ import { appendChecked, readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
 import { type Mover, Pipe } from "./pipe.ts";
 import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
-import type { OutputRules, RunExit, RunRequest, RunStatus } from "./protocol.ts";
+import type { OutputRules, RunAccess, RunExit, RunRequest, RunStatus } from "./protocol.ts";
 import { shellLine, type ShellTools } from "./shell-line.ts";
 import { forkShell } from "./shells.ts";
 import { systemError } from "./system-error.ts";
@@ -36,6 +36,7 @@ interface RunRecord {
   readonly sentSignals: readonly number[];
   readonly cgroup?: string | undefined;
   readonly bundle?: string | undefined;
+  readonly access?: RunAccess | undefined;
   /**
    * Whether the OOM killer has ended the task. This is recorded before the control group is removed, because the next
    * supervisor could not detect it afterwards.
@@ -84,14 +85,24 @@ export class Run {
   }
 
   get status(): RunStatus {
-    const { runId, cgroup, bundle } = this.#record;
-    return { runId, pid: this.#containedTask?.pid ?? this.#pid, exit: this.#exit, cgroup, bundle };
+    const { runId, cgroup, bundle, shell, access } = this.#record;
+    return { runId, pid: this.#containedTask?.pid ?? this.#pid, exit: this.#exit, cgroup, bundle, shell, access };
   }
 
   static async start(runs: string, request: RunRequest, tools: RunTools, watcher: RunWatcher): Promise<Result<Run>> {
-    const { runId, stdout, stderr, cgroup } = request;
+    const { runId, stdout, stderr, cgroup, access } = request;
     const bundle = request.container?.bundle;
-    const record: RunRecord = { runId, boot: bootId(), shell: null, stdout, stderr, sentSignals: [], cgroup, bundle };
+    const record: RunRecord = {
+      runId,
+      boot: bootId(),
+      shell: null,
+      stdout,
+      stderr,
+      sentSignals: [],
+      cgroup,
+      bundle,
+      access,
+    };
     const run = new Run(runPlaces(runs, runId), record, watcher, tools.mover);
     try {
       await run.#makePipes(tools);

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, copyFileSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, describe, expect, test } from "vitest";
@@ -9,6 +9,15 @@ import { DriverHarness } from "#test/isolation";
 const harness = new DriverHarness();
 const newDriver = () => harness.driver(rawExec, { enabled: true });
 afterAll(() => harness.close());
+
+/** Returns the output of a script that an agent runs in a task which it has taken over. */
+async function execAfterRestart(runId: string, script: string): Promise<string> {
+  const restarted = newDriver();
+  orThrow(await restarted.recover(runId, { exited: () => {}, noticed: () => {} }));
+  const request = { command: ["sh", "-c", script], terminal: undefined };
+  const session = await restarted.exec?.(runId, request, new AbortController().signal);
+  return session ? text(orThrow(session).stdout) : "";
+}
 
 describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("a raw_exec task of another user", () => {
   test("gets its variables, which the shell that runs as root does not see", async () => {
@@ -21,14 +30,27 @@ describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("a raw_
     const shell = /^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${task.pid}/status`, "utf8"))?.[1];
     expect(readFileSync(`/proc/${shell}/environ`, "utf8").split("\0")).not.toContain("BASH_ENV=/a b=c");
     // After a restart, the agent reads the variables and the folder back from that shell.
-    const restarted = newDriver();
-    orThrow(await restarted.recover(task.runId, { exited: () => {}, noticed: () => {} }));
-    const session = await restarted.exec?.(
-      task.runId,
-      { command: ["sh", "-c", show], terminal: undefined },
-      new AbortController().signal,
-    );
-    expect(session && (await text(orThrow(session).stdout))).toBe(task.output());
+    expect(await execAfterRestart(task.runId, show)).toBe(task.output());
+  });
+
+  test("does not get commands as root by running a setuid program", async () => {
+    chmodSync(harness.folder, 0o711);
+    const program = join(harness.folder, "setuid-setpriv");
+    copyFileSync("/usr/bin/setpriv", program);
+    chmodSync(program, 0o4755);
+    const script = `exec ${program} --reuid=0 sh -c 'id -un; exec sleep 60'`;
+    const task = await harness.start(harness.request(script, { user: "nobody" }), newDriver());
+    await task.printed("\n");
+    expect(task.output()).toBe("root\n");
+    expect(await execAfterRestart(task.runId, "id -un")).toBe("nobody\n");
+  });
+
+  test("cannot choose the variables of commands by leaving its process group", async () => {
+    const script = "cd /usr; COLOUR=red exec setsid sh -c 'echo ready; exec sleep 60'";
+    const request = harness.request(script, { env: { PATH: "/usr/bin:/bin", COLOUR: "green" }, user: "nobody" });
+    const task = await harness.start(request, newDriver());
+    await task.printed("ready");
+    expect(await execAfterRestart(task.runId, 'echo "$COLOUR $(pwd)"')).toBe(`green ${request.taskDirectory}\n`);
   });
 
   test("cannot use work_dir to get into a folder that only root can reach", async () => {

@@ -248,7 +248,7 @@ test.runIf(process.platform === "linux")("a supervisor that cannot open files le
   // The supervisor checks its runs twice a second.
   await sleep(1500);
   limitFiles(256);
-  expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid }]);
+  expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid, shell: expect.any(Object) as object }]);
   expect(isSame(task)).toBe(true);
 });
 

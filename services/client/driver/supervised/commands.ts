@@ -1,7 +1,8 @@
 import { readFileSync, readlinkSync } from "node:fs";
 import { err, failureOf, ok, type Result } from "#core/base";
 import type { ExecRequest, ExecSession } from "#client/driver/contract";
-import { startSession } from "#client/process";
+import { isSame, startSession } from "#client/process";
+import type { RunStatus } from "#client/supervisor";
 import { findBinary } from "./binary.ts";
 import { prefixOf, type ExecContext } from "./host.ts";
 import { unwrap, wrap } from "./wrapped.ts";
@@ -27,35 +28,31 @@ export function runBesideTask(
 }
 
 /**
- * Finds the execution context of a task that an earlier agent has started. The context is not saved on disk, because
- * the environment may hold secrets. The environment is read from the shell that leads the task's process group, because
- * the task may have overwritten its own copy.
+ * Finds the execution context of a task that an earlier agent has started. Nothing is read from the task's own process,
+ * which can change its user, its process group and its namespaces. The user and the network come from the supervisor's
+ * record. The environment may hold secrets and is not saved on disk, so it is read from the shell around the task.
  */
-export function readExecContext(pid: number, ownUid: number): Result<ExecContext> {
+export function readExecContext({ shell, access }: RunStatus): Result<ExecContext> {
+  if (!shell || !access) return unreadable("its supervisor has no record of its user");
+  const { user, namespacePath } = access;
   try {
-    const status = readFileSync(`/proc/${pid}/status`, "utf8");
-    const uid = Number(/^Uid:\s+(\d+)/m.exec(status)?.[1]);
-    const shell = /^NSpgid:\s+(\d+)/m.exec(status)?.[1] ?? pid;
-    const variables = readFileSync(`/proc/${shell}/environ`, "utf8")
+    const variables = readFileSync(`/proc/${shell.pid}/environ`, "utf8")
       .split("\0")
       .filter((pair) => pair.includes("="));
-    // Root must not run programs in the task's mount namespace, which the task may control. Only its network is joined.
-    const namespacePath = `/proc/${pid}/ns/net`;
-    const isOfNode = readlinkSync(namespacePath) === readlinkSync("/proc/self/ns/net");
-    return ok({
-      cwd: readlinkSync(`/proc/${shell}/cwd`),
-      ...unwrap(variables),
-      user: uid === ownUid ? "" : String(uid),
-      network: isOfNode ? undefined : { namespacePath, hostname: "", hostsFile: undefined, resolvFile: undefined },
-      resolvFile: undefined,
-    });
+    const cwd = readlinkSync(`/proc/${shell.pid}/cwd`);
+    // A task can outlive its shell, whose pid may then pass to a process with the secrets of somebody else.
+    if (!isSame(shell)) return unreadable("the shell around it has ended");
+    const network = namespacePath
+      ? { namespacePath, hostname: "", hostsFile: undefined, resolvFile: undefined }
+      : undefined;
+    return ok({ cwd, ...unwrap(variables), user, network, resolvFile: undefined });
   } catch (cause) {
-    return err(
-      "io",
-      `cannot read the environment of a task that an earlier agent started: ${failureOf(cause).message}`,
-      {
-        hint: "restart the task with `drover alloc restart`",
-      },
-    );
+    return unreadable(failureOf(cause).message);
   }
+}
+
+function unreadable(reason: string): Result<never> {
+  return err("io", `cannot read the environment of a task that an earlier agent started: ${reason}`, {
+    hint: "restart the task with `drover alloc restart`",
+  });
 }

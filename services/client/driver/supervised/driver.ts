@@ -102,7 +102,7 @@ export abstract class SupervisedDriver implements Driver {
     const run = this.#runs.get(runId);
     if (run === undefined) return err("not_found", "the task is not running");
     const { ownUid } = this.context;
-    const execContext = run.execContext ? ok(run.execContext) : readExecContext(run.pid, ownUid);
+    const execContext = run.execContext ? ok(run.execContext) : readExecContext(run);
     return execContext.ok ? runBesideTask(execContext.value, ownUid, request, signal) : execContext;
   }
 
@@ -139,7 +139,8 @@ export abstract class SupervisedDriver implements Driver {
     const wrapped = changesUser ? wrap(execContext) : { env, words: [] };
     const [command = "", ...args] = [...prefix.value.words, ...wrapped.words, binary.value, ...program.args];
     const cgroup = ownUid === 0 && canCreateCgroups() ? this.cgroupOf(request.runId) : undefined;
-    return ok({ command, args, cwd: execContext.cwd, env: wrapped.env, cores, cgroup, execContext });
+    const access = { user, namespacePath: request.network?.namespacePath };
+    return ok({ command, args, cwd: execContext.cwd, env: wrapped.env, cores, cgroup, access, execContext });
   }
 }
 
