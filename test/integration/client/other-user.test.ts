@@ -53,6 +53,14 @@ describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("a raw_
     expect(await execAfterRestart(task.runId, 'echo "$COLOUR $(pwd)"')).toBe(`green ${request.taskDirectory}\n`);
   });
 
+  test("needs no account if its user is UID:65534", async () => {
+    const show = 'echo "$(id -u) $(id -G)"';
+    const task = await harness.start(harness.request(`${show}; exec sleep 60`, { user: "54321:65534" }), newDriver());
+    await task.printed("\n");
+    expect(task.output()).toBe("54321 65534\n");
+    expect(await execAfterRestart(task.runId, show)).toBe(task.output());
+  });
+
   test("cannot use work_dir to get into a folder that only root can reach", async () => {
     const inner = join(harness.folder, "private", "inner");
     mkdirSync(join(harness.folder, "private"), { mode: 0o700 });

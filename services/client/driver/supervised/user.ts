@@ -12,5 +12,7 @@ export function becomeUser(user: User, ownUid: number): Result<readonly string[]
   const setpriv = findTool("setpriv");
   if (setpriv === undefined)
     return err("unavailable", "setpriv (util-linux) is needed to start a task as another user");
-  return ok([setpriv, `--reuid=${user.uid}`, `--regid=${user.gid}`, "--init-groups", "--"]);
+  // A user of the form `UID:65534` has no account, and setpriv fails if it cannot look up the groups of one.
+  const groups = user.name === String(user.uid) ? "--clear-groups" : "--init-groups";
+  return ok([setpriv, `--reuid=${user.uid}`, `--regid=${user.gid}`, groups, "--"]);
 }
