@@ -9,8 +9,7 @@ import { type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
-import { component, freeTcpPorts, until } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, until, Load } from "#test/support";
 import { type Child, MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;

@@ -5,8 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { component, freeTcpPorts } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, Load } from "#test/support";
 import { Rollout, type StoredCanary } from "./rollout.ts";
 import { MeshWorld } from "./world.ts";
 

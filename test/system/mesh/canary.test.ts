@@ -3,8 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { component, freeTcpPorts, until } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, until, Load } from "#test/support";
 import { startMeddler } from "./meddler.ts";
 import { type Child, MeshWorld, type Ran } from "./world.ts";
 

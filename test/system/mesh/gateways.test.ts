@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { component, freeTcpPorts, until } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, until, Load } from "#test/support";
 import { type Child, MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;

@@ -7,8 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
-import { component, freeTcpPorts, until } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, until, Load } from "#test/support";
 import { type Child, MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;

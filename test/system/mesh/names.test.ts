@@ -2,8 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { serviceUri } from "#core/mesh";
-import { component, freeTcpPorts, until } from "#test/support";
-import { Load } from "./load.ts";
+import { component, freeTcpPorts, until, Load } from "#test/support";
 import { MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;

@@ -11,7 +11,7 @@ export interface LoadResult {
 
 /** Sends requests at a steady rate over keep-alive connections, without waiting for earlier answers. */
 export class Load {
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
+  readonly #agent: Agent;
   readonly #answers = new Map<string, number>();
   readonly #port: number;
   readonly #timeoutMs: number;
@@ -19,7 +19,8 @@ export class Load {
   #pending = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(port: number, perSecond: number, timeoutMs = 15_000) {
+  constructor(port: number, perSecond: number, timeoutMs = 15_000, maxSockets = 64) {
+    this.#agent = new Agent({ keepAlive: true, maxSockets });
     this.#port = port;
     this.#timeoutMs = timeoutMs;
     if (perSecond > 0) this.#run(perSecond);
