@@ -17,6 +17,7 @@ import { answerIntroductions, type InnerLink, openInnerLink } from "./inner-link
 import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
+import { openProgressive } from "./progressive-part.ts";
 import { openRpc, type RpcPart } from "./rpc-part.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
@@ -41,6 +42,7 @@ interface Parts {
   http?: HttpServer;
   volumes?: HostVolumes;
   timelines?: Disposable;
+  progressive?: Disposable;
   dns?: DnsPart;
   link?: InnerLink;
   client?: ClientNode;
@@ -100,8 +102,15 @@ async function startParts(
   if (parts.audit) server.auditRolloutsWith(new RolloutAudit(parts.audit, ports));
   parts.volumes = openVolumes(server, ports.clients, machine);
   parts.timelines = openTimelines(options, server, ports.clients, machine);
+  const progressive = (parts.progressive = openProgressive(options, server, ports.clients, machine));
   const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
-  const http: HttpServer = new HttpServer({ ...ports, connectToRegion, volumes: parts.volumes, audit: parts.audit });
+  const http: HttpServer = new HttpServer({
+    ...ports,
+    connectToRegion,
+    progressive,
+    volumes: parts.volumes,
+    audit: parts.audit,
+  });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http, machine.httpTls);
   if (!bound.ok) return bound;
@@ -219,6 +228,7 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   await parts.dns?.close();
   parts.volumes?.close();
   parts.timelines?.[Symbol.dispose]();
+  parts.progressive?.[Symbol.dispose]();
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();

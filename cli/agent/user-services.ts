@@ -15,6 +15,7 @@ import {
   Services,
 } from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
+import { Destinations } from "#server/progressive";
 import type { DiskRoom } from "./disk-room.ts";
 import { writeGatewayEntries } from "./gateway-entries.ts";
 import { jobLimits, trackedJobVersions } from "./job-limits.ts";
@@ -73,6 +74,7 @@ export function createUserServices(
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
       limits: jobLimits(settings),
+      refuseDestinations: (job) => new Destinations(settings.mesh?.endpoint).refuseJob(job),
       ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul, proposeUnlessFull) }),
     }),
     deployments: new Deployments(common),

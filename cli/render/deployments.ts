@@ -1,6 +1,7 @@
 import { type Deployment, type DeploymentState, isReserved } from "#core/model";
 import { columns, keyValues } from "./columns.ts";
 import { idShower } from "./ids.ts";
+import { trafficSections } from "./progressive.ts";
 import { timestamp } from "./times.ts";
 
 /** Shows one line for each deployment, the newest first. */
@@ -11,8 +12,8 @@ export function deploymentTable(deployments: readonly Deployment[], verbose: boo
   return columns([["ID", "Job ID", "Job Version", "Status", "Description"], ...rows]);
 }
 
-/** Shows a deployment with the progress of its groups. */
-export function deploymentText(deployment: Deployment, verbose: boolean, regions?: string): string {
+/** Shows a deployment with the progress of its groups. Without figures, the text omits the counts of requests. */
+export function deploymentText(deployment: Deployment, verbose: boolean, regions?: string, hasFigures = true): string {
   const basics = keyValues([
     ["ID", idShower(verbose)(deployment.id)],
     ["Job ID", deployment.jobId],
@@ -20,7 +21,7 @@ export function deploymentText(deployment: Deployment, verbose: boolean, regions
     ["Status", deployment.status],
     ["Description", deployment.statusDescription],
   ]);
-  return withSections(basics, deployment, regions);
+  return withSections(basics, deployment, regions) + trafficSections(deployment, hasFigures);
 }
 
 /** Shows a deployment as a part of the status of its job. */
@@ -30,7 +31,7 @@ export function latestDeploymentText(deployment: Deployment, verbose: boolean): 
     ["Status", deployment.status],
     ["Description", deployment.statusDescription],
   ]);
-  return withSections(basics, deployment);
+  return withSections(basics, deployment) + trafficSections(deployment, true);
 }
 
 function withSections(basics: string, deployment: Deployment, regions?: string): string {

@@ -20,6 +20,7 @@ import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { notBuiltEndpoints } from "./not-built-endpoints.ts";
 import { parseBool, type QueryText } from "./query.ts";
+import { progressiveEndpoints } from "./progressive-endpoints.ts";
 import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
@@ -377,6 +378,7 @@ export const endpoints = {
     access: inNamespaceOf("deployment", "submit-job", "set-alloc-health-deployment"),
     help: "sets the health of allocations by hand",
   },
+  ...progressiveEndpoints,
   ...nodeEndpoints,
   ...serviceEndpoints,
   ...admissionEndpoints,

@@ -117,6 +117,14 @@ export const meshEndpoints = {
     access: { scope: "caller" },
     help: "signs the certificate of a service for the node that runs it",
   },
+  "mesh.traffic.report": {
+    methods: ["POST"],
+    path: "/v1/mesh/traffic",
+    kind: "read",
+    access: { scope: "caller" },
+    bodyBytesMax: 4 * 1024 * 1024,
+    help: "tells the leader what the proxies of a node have measured for progressive deployments",
+  },
   "mesh.watch": {
     methods: ["POST"],
     path: "/v1/mesh/watch",

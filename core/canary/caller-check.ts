@@ -1,7 +1,7 @@
 import { ownMember } from "#core/base";
+import { checkErrors } from "./error-check.ts";
 import type { CanaryPlan } from "./plan.ts";
 import { RANK_DEVIATIONS, rankTest } from "./rank.ts";
-import { DECISION, errorBounds, sequentialTest } from "./sequential.ts";
 import type { ErrorCount } from "./state.ts";
 import type { CallerTally, Tally } from "./window.ts";
 import { slower, tooManyErrors } from "./wording.ts";
@@ -33,9 +33,9 @@ export function failingCallers(
   const deviations = Math.sqrt(RANK_DEVIATIONS ** 2 + 2 * extraEvidence);
   return callers.flatMap(({ id, canary, stable }) => {
     const own = addCounts(stable, ownMember(known.references, id));
-    const bounds = errorBounds(own.completed >= OWN_REQUESTS_MIN ? own : known.all, plan.maxErrorRate);
-    const errors = sequentialTest(canary.errors, canary.completed, bounds, DECISION + extraEvidence);
-    if (errors.verdict === "fail") return [{ id, reason: tooManyErrors(canary, bounds) }];
+    const compared = { current: stable, known: own.completed >= OWN_REQUESTS_MIN ? own : known.all };
+    const errors = checkErrors(canary, compared, plan, extraEvidence);
+    if (errors.verdict === "fail") return [{ id, reason: tooManyErrors(canary, errors) }];
     const latency = rankTest(canary.latencies, stable.latencies);
     return latency.deviations < deviations ? [] : [{ id, reason: slower(latency) }];
   });

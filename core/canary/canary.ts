@@ -1,14 +1,14 @@
 import { ownMember, unreachable } from "#core/base";
-import { addCounts } from "./caller-check.ts";
 import type { CanaryCommand, CanaryEffect, CanaryEvent, Notice } from "./exchange.ts";
 import { CheckRounds, type CheckRun } from "./further.ts";
 import type { NoticeKind } from "./notices.ts";
 import type { CheckOutcome, Verdict } from "./outcome.ts";
+import { referencesAfter } from "./reference.ts";
 import type { CanaryState, CanaryOutcome, Phase } from "./state.ts";
 import { testerText } from "./testers.ts";
 import { isOnlyNewServing, troubleOf } from "./trouble.ts";
 import { checkStep, type StepCheck } from "./verdict.ts";
-import { addTallies, type CallerReading, emptyTally, sumOf, type Tally, Window } from "./window.ts";
+import { type CallerReading, emptyTally, Window } from "./window.ts";
 
 /** The callers' proxies have this long to apply new shares, not counting the time in which Consul is unreachable. */
 const APPLY_MS = 30_000;
@@ -17,10 +17,13 @@ const APPLY_MS = 30_000;
  * new errors.
  */
 const GUARD_WINDOW_MS = 3_600_000;
-/**
- * Stable's counts from earlier steps are scaled down to this many requests, so that they do not outweigh current ones.
- */
-const REFERENCE_REQUESTS_MAX = 5_000;
+
+interface CanaryOptions {
+  /** The time that the callers have to apply the shares of a step. */
+  readonly applyMs: number;
+  /** The command with which a person approves a step. */
+  readonly approval: string;
+}
 
 /**
  * One rollout. The owner of this object passes in events with the current time and carries out the returned effects in
@@ -39,10 +42,12 @@ export class Canary {
   /** Whether the last check of this window passed. The step also needs the further checks of the plan to pass. */
   #hasPassed = false;
   readonly #rounds: CheckRounds;
+  readonly #options: CanaryOptions;
   #effects: CanaryEffect[] = [];
   #nowMs = 0;
 
-  constructor(state: CanaryState) {
+  constructor(state: CanaryState, options?: CanaryOptions) {
+    this.#options = options ?? { applyMs: APPLY_MS, approval: `mesh canary approve ${state.plan.service}` };
     this.#state = state;
     this.#rounds = new CheckRounds(state.plan.checks, state.plan.intervalMs);
   }
@@ -91,6 +96,13 @@ export class Canary {
         break;
       case "reconnected":
         this.#reconnectedMs = this.#nowMs;
+        break;
+      case "prepared":
+        this.#state = { ...this.#state, phaseSinceMs: this.#nowMs };
+        if (this.#state.phase === "starting") this.#goTo(0);
+        break;
+      case "withdraw":
+        this.#withdraw(event.outcome, event.reason);
         break;
       case "command":
         this.#obey(event.command);
@@ -167,12 +179,13 @@ export class Canary {
     const { phase, phaseSinceMs, plan } = this.#state;
     const heldMs = phase === "withdrawing" ? 0 : this.#nowMs - phaseSinceMs;
     const reachableSinceMs = Math.max(phaseSinceMs, this.#reconnectedMs);
-    return this.#nowMs - reachableSinceMs >= APPLY_MS || heldMs >= Math.max(plan.maxHoldMs, APPLY_MS);
+    const applyMs = phase === "withdrawing" ? APPLY_MS : this.#options.applyMs;
+    return this.#nowMs - reachableSinceMs >= applyMs || heldMs >= Math.max(plan.maxHoldMs, APPLY_MS);
   }
 
   get #waitedText(): string {
     const { phaseSinceMs } = this.#state;
-    if (this.#reconnectedMs <= phaseSinceMs) return `${APPLY_MS / 1000} s`;
+    if (this.#reconnectedMs <= phaseSinceMs) return `${this.#options.applyMs / 1000} s`;
     return `${Math.round((this.#nowMs - phaseSinceMs) / 1000)} s, in part without Consul`;
   }
 
@@ -266,14 +279,8 @@ export class Canary {
   }
 
   #advance(): void {
-    const { step, plan, reference, callerReferences } = this.#state;
-    const { callers } = this.#window;
-    const counted = callers.map(({ id, stable }) => [id, addCounts(stable, ownMember(callerReferences, id))] as const);
-    this.#state = {
-      ...this.#state,
-      reference: limited(addTallies(sumOf(callers, "stable"), reference)),
-      callerReferences: { ...callerReferences, ...Object.fromEntries(counted) },
-    };
+    const { step, plan } = this.#state;
+    this.#state = { ...this.#state, ...referencesAfter(this.#state, this.#window.callers) };
     if (step + 1 < plan.steps.length) return this.#goTo(step + 1);
     const reason = `${plan.to} has passed every step`;
     this.#state = { ...this.#state, ending: { outcome: "promoted", reason } };
@@ -298,7 +305,7 @@ export class Canary {
     this.#state = { ...this.#state, gate: step, heldSinceMs: undefined };
     this.#enter("waiting");
     this.#openWindow([]);
-    this.#notice("waiting", `for approval before ${percent} %: mesh canary approve ${plan.service}`);
+    this.#notice("waiting", `for approval before ${percent} %: ${this.#options.approval}`);
   }
 
   /**
@@ -456,20 +463,4 @@ export class Canary {
 /** Compares two shares, which are multiples of 0.01 %. */
 function isSame(applied: number | undefined, wanted: number): boolean {
   return applied !== undefined && Math.abs(applied - wanted) < 0.005;
-}
-
-/**
- * Scales a tally down to at most `REFERENCE_REQUESTS_MAX` requests. Its error rate and the distribution of its
- * latencies stay the same.
- */
-function limited(tally: Tally): Tally {
-  const scale = Math.min(1, REFERENCE_REQUESTS_MAX / Math.max(1, tally.completed));
-  if (tally.completed === 0) return emptyTally;
-  return {
-    completed: tally.completed * scale,
-    errors: tally.errors * scale,
-    retries: tally.retries * scale,
-    unanswered: tally.unanswered * scale,
-    latencies: tally.latencies.map(([lower, width, count]) => [lower, width, count * scale]),
-  };
 }

@@ -13,6 +13,10 @@ export type CanaryEvent =
   | { readonly type: "observed"; readonly callers: readonly CallerReading[] }
   /** Consul answers again after an interruption, during which nothing was observed. */
   | { readonly type: "reconnected" }
+  /** The instances for the wanted shares have only now become ready, so the callers' time to apply them begins. */
+  | { readonly type: "prepared" }
+  /** The owner has its own reason to end the rollout. Unlike `abort`, this also works after the last step. */
+  | { readonly type: "withdraw"; readonly outcome: Exclude<CanaryOutcome, "promoted">; readonly reason: string }
   | { readonly type: "command"; readonly command: CanaryCommand }
   | ({ readonly type: "checked"; readonly outcome: CheckOutcome } & CheckRun)
   /** The effect `settle` has been carried out; `statement` says in words which Consul entries remain. */

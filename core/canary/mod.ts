@@ -21,14 +21,15 @@ export {
   type WebSource,
 } from "./further.ts";
 export { type Forecast, forecastSteps } from "./forecast.ts";
-export { type Bin, type Histogram, mergeHistograms, quantileOf } from "./histogram.ts";
+export { type Bin, type Histogram, mergeHistograms, quantileOf, subtractHistogram } from "./histogram.ts";
+export { planOfBlock, testersOfBlock } from "./job-plan.ts";
 export { type NoticeKind, noticeKinds } from "./notices.ts";
 export { type CheckOutcome, outcomeOfExit, outcomeOfSamples, outcomeOfStatus } from "./outcome.ts";
 export { type CanaryPlan, checkCanaryPlan, defaultPlan } from "./plan.ts";
 export { rankTest } from "./rank.ts";
 export { errorBounds, expectedSamples, sequentialTest } from "./sequential.ts";
 export { type CanaryState, type CanaryOutcome, parseState, startState } from "./state.ts";
-export { parseTester, type Tester } from "./testers.ts";
-export { checkStep } from "./verdict.ts";
-export { type CallerReading, emptyTally, type VersionReading } from "./window.ts";
+export { parseTester, type Tester, testerMatch } from "./testers.ts";
+export { checkStep, type Samples, samplesOf } from "./verdict.ts";
+export { addTallies, type CallerReading, emptyTally, type Tally, type VersionReading, Window } from "./window.ts";
 export { defaultWebhook, isWanted, retryDelayMs, type Webhook } from "./webhook.ts";

@@ -23,6 +23,8 @@ export interface CanaryPlan extends CanaryExtras {
    */
   readonly maxErrorRate: number | undefined;
   readonly maxP99Ms: number | undefined;
+  /** If this is set, a version is bad if its error rate is this much above stable's. It replaces `maxErrorRate`. */
+  readonly errorMargin?: number;
   /** Whether Consul's splitter stays in place, at 0 % for stable and 100 % for the new version, after promotion. */
   readonly keep: boolean;
 }
@@ -92,7 +94,8 @@ const rules: readonly Rule[] = [
   {
     field: "max-errors",
     says: "must be between 0.01 and 50 per cent",
-    holds: ({ maxErrorRate: rate }) => rate === undefined || (rate >= ERROR_RATE_MIN && rate <= ERROR_RATE_MAX),
+    holds: ({ maxErrorRate, errorMargin: rate = maxErrorRate }) =>
+      rate === undefined || (rate >= ERROR_RATE_MIN && rate <= ERROR_RATE_MAX),
   },
   { field: "max-p99", says: "must be longer than 0s", holds: ({ maxP99Ms }) => maxP99Ms === undefined || maxP99Ms > 0 },
 ];

@@ -1,4 +1,6 @@
 import { err, ok, type Result } from "#core/base";
+import type { HttpMatch } from "#core/mesh";
+import { escapeRegex } from "#core/values";
 
 /**
  * A rule that sends certain requests to the new version from the start: those with this header or cookie. Without
@@ -29,4 +31,11 @@ export function isToken(name: string): boolean {
 
 export function testerText({ kind, name, value }: Tester): string {
   return value === undefined ? `${kind} ${name}` : `${kind} ${name}=${value}`;
+}
+
+/** Returns the condition on a header by which a route recognizes the requests of a tester. */
+export function testerMatch({ kind, name, value }: Tester): HttpMatch {
+  if (kind === "header") return value === undefined ? { Name: name, Present: true } : { Name: name, Exact: value };
+  const wanted = value === undefined ? "[^;]*" : escapeRegex(value);
+  return { Name: "cookie", Regex: `(?:.*;\\s*)?${escapeRegex(name)}=${wanted}(?:;.*)?` };
 }

@@ -2,7 +2,8 @@ import { countAbove, countOf, quantileOf } from "./histogram.ts";
 import type { CanaryPlan } from "./plan.ts";
 import type { Verdict } from "./outcome.ts";
 import { type LatencyCheck, rankTest } from "./rank.ts";
-import { errorBounds, type RateTest, sequentialTest } from "./sequential.ts";
+import { checkErrors } from "./error-check.ts";
+import { type RateTest, sequentialTest } from "./sequential.ts";
 import { type FailingCaller, failingCallers } from "./caller-check.ts";
 import type { CanaryState } from "./state.ts";
 import { addTallies, type CallerTally, sumOf, type Tally } from "./window.ts";
@@ -45,22 +46,28 @@ const STABLE_ENOUGH = 20;
 const P99_BOUNDS = { good: 0.005, goodAtMost: 0.005, bad: 0.02 };
 
 /** The parts of the state that a check uses in addition to the counts of the window. */
-type Known = Pick<CanaryState, "plan" | "reference" | "callerReferences">;
+type Known = Pick<CanaryState, "plan" | "reference" | "callerReferences"> & { readonly step?: number };
 
 /**
  * Judges the requests of a window. The new version is compared with stable in the same window and in earlier steps
  * (`reference`). In the last step stable gets no requests any more, and the reference is all there is.
  */
-export function checkStep(callers: readonly CallerTally[], { plan, reference, callerReferences }: Known): StepCheck {
+export function checkStep(callers: readonly CallerTally[], state: Known): StepCheck {
+  const { plan, reference, callerReferences, step = 0 } = state;
   const canary = sumOf(callers, "canary");
   const stable = sumOf(callers, "stable");
   const known = addTallies(stable, reference);
-  const errors = sequentialTest(canary.errors, canary.completed, errorBounds(known, plan.maxErrorRate));
+  const errors = checkErrors(canary, { current: stable, known }, plan);
   const latencies = countOf(stable.latencies) >= STABLE_ENOUGH ? stable.latencies : known.latencies;
-  const latency = rankTest(canary.latencies, latencies);
+  const ranked = rankTest(canary.latencies, latencies);
+  // A baseline is trusted only while it runs beside the new version. Once it gets no requests, slower answers may just
+  // as well come from a busier machine or database, so they hold the step instead of failing it.
+  const isAlone = plan.errorMargin !== undefined && plan.steps[step] === 100;
+  const latency: LatencyCheck = isAlone && ranked.verdict === "fail" ? { ...ranked, verdict: "inconclusive" } : ranked;
+  const compared = isAlone ? callers.map((each) => ({ ...each, stable: { ...each.stable, latencies: [] } })) : callers;
   const p99 = plan.maxP99Ms === undefined ? undefined : percentileTest(canary, plan.maxP99Ms);
   const found = { errors, latency, p99 };
-  const failing = failingCallers(callers, { all: known, references: callerReferences }, plan);
+  const failing = failingCallers(compared, { all: known, references: callerReferences }, plan);
   const isForSome = failing.length > 0 && failing.length < callers.length;
   return {
     ...(isForSome ? { verdict: "fail", reason: callersText(failing) } : decide(canary, found, plan)),
@@ -101,6 +108,6 @@ function decide(canary: Tally, found: Found, plan: CanaryPlan): Pick<StepCheck, 
   return { verdict: "pass", reason: `${ofRequests(canary)}: ${percent(errors.bad)} is excluded` };
 }
 
-function samplesOf({ latencies, ...counts }: Tally): Samples {
+export function samplesOf({ latencies, ...counts }: Tally): Samples {
   return { ...counts, p50Ms: quantileOf(latencies, 0.5), p99Ms: quantileOf(latencies, 0.99) };
 }

@@ -1,5 +1,5 @@
 /** Builds the registrations of the sidecars and gateways of an allocation. */
-import type { ProxyDefinition, SidecarDefinition } from "#core/mesh";
+import { isHiddenByTrial, type ProxyDefinition, type SidecarDefinition, TRIAL_CHECK } from "#core/mesh";
 import type { ConsulSidecarService } from "#core/model";
 import { hostAndPort, type RegisteredCheck, type Registration, withoutEmpty } from "./registration.ts";
 
@@ -49,6 +49,19 @@ export function sidecarRegistration(
       { ...alias, AliasService: parent.ID, Status: "passing" },
     ],
   };
+}
+
+/** Adds the marks of a progressive deployment to the registration of a sidecar. */
+export function withTrial(sidecar: Registration, meta: Registration["Meta"]): Registration {
+  const hiding = {
+    CheckID: `${TRIAL_CHECK}:${sidecar.ID}`,
+    Name: "Gets requests only from a progressive deployment",
+    // Nobody reports to this check, so it stays critical.
+    TTL: "8760h",
+    Status: "critical",
+  };
+  const checks = isHiddenByTrial(meta) ? [...sidecar.Checks, hiding] : sidecar.Checks;
+  return { ...sidecar, Meta: { ...sidecar.Meta, ...meta }, Checks: checks };
 }
 
 /** Turns the registration of a service into that of its gateway. */

@@ -1,6 +1,7 @@
 import { type Failure, failure, FailureError } from "#core/base";
 import { proxyDefinition, proxyPortOf } from "#core/connect";
 import { type Check, isProxyUseless, type OfferedFrom, placeOf, restartOf, serviceKey } from "#core/discovery";
+import { trialMeta } from "#core/mesh";
 import {
   consulClusterOf,
   consulServicesOf,
@@ -13,7 +14,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { formatDuration, splitHostAndPort } from "#core/values";
-import { gatewayRegistration, sidecarRegistration } from "./proxies.ts";
+import { gatewayRegistration, sidecarRegistration, withTrial } from "./proxies.ts";
 import {
   checksum,
   hostAndPort,
@@ -75,7 +76,8 @@ function withProxy(source: Source): WorkloadService[] {
   const place = placeOf(proxyPortOf(service), "host", undefined, source) ?? { address: source.nodeAddress, port: 0 };
   if (!sidecar || definition.kind !== "connect-proxy")
     return [{ ...own, registration: gatewayRegistration(own.registration, { definition, place }) }];
-  const registration = sidecarRegistration(own.registration, { definition, place }, sidecar, text);
+  const plain = sidecarRegistration(own.registration, { definition, place }, sidecar, text);
+  const registration = withTrial(plain, trialMeta(source.allocation, service.name));
   return [own, { ...own, registration, sidecarOf: own.registration.Name, checks: [] }];
 }
 

@@ -1,5 +1,15 @@
 import { healthyCanaries } from "#core/fsm";
-import { type Deployment, type DeploymentState, isCanarying, isReserved } from "#core/model";
+import {
+  type Deployment,
+  type DeploymentState,
+  hasPassedSteps,
+  hasTrialInstances,
+  isCanarying,
+  isDeploymentActive,
+  isReserved,
+  type ProgressiveState,
+  progressiveStatesOf,
+} from "#core/model";
 import { hasSameSpec, isBroken, nextAttemptAt, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
@@ -13,14 +23,18 @@ export type Step =
 /**
  * The progress of one group. The progress deadline applies only to `needs progress`. A promotion may take as long as
  * the operator likes, and `awaits stops` ends when the next evaluation stops the old allocations that promoted canaries
- * have replaced.
+ * have replaced. A group that `moves traffic` has deadlines of its own.
  */
-type Progress = "needs progress" | "awaits promotion" | "awaits stops" | "complete";
+type Progress = "needs progress" | "awaits promotion" | "moves traffic" | "awaits stops" | "complete";
 
 const WAIT: Step = { kind: "wait", untilMs: undefined };
 
 /** Decides the next step. A deadline before `deadlinesFromMs` is postponed to that time. */
 export function nextStep(store: Store, deployment: Deployment, nowMs: number, deadlinesFromMs = 0): Step {
+  const splits = progressiveStatesOf(deployment);
+  const failure = splits.find((split) => split.failure !== "")?.failure;
+  if (failure !== undefined && isDeploymentActive(deployment))
+    return splits.every(({ phase }) => phase === "ended") ? { kind: "fail", reason: failure } : WAIT;
   if (deployment.status !== "running" || isReserved(deployment)) return WAIT;
   const groups = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => ({
     state,
@@ -28,9 +42,9 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
   }));
   if (hasHopelessGroup(store, deployment)) return { kind: "fail", reason: "Failed due to unhealthy allocations" };
   if (groups.every(({ progress }) => progress === "complete")) return { kind: "succeed" };
-  const canaries = groups.filter(({ state }) => isCanarying(state));
+  const canaries = groups.filter(({ state }) => isCanarying(state) && !state.progressive);
   const isReady = canaries.every(({ state, progress }) => state.autoPromote && progress === "awaits promotion");
-  if (canaries.length > 0 && isReady) return { kind: "promote" };
+  if (canaries.length > 0 && isReady && splits.every(hasPassedSteps)) return { kind: "promote" };
   const deadlines = groups
     .filter(({ state, progress }) => progress === "needs progress" && state.requireProgressByMs > 0)
     .map(({ state }) => state.requireProgressByMs);
@@ -39,7 +53,10 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
   return untilMs <= nowMs ? { kind: "fail", reason: "Failed due to progress deadline" } : { kind: "wait", untilMs };
 }
 
-function progressOf(store: Store, { namespace, jobId }: Deployment, group: string, state: DeploymentState): Progress {
+function progressOf(store: Store, deployment: Deployment, group: string, state: DeploymentState): Progress {
+  const { namespace, jobId } = deployment;
+  if (state.progressive && state.progressive.phase !== "ended")
+    return trafficProgress(deployment, state, state.progressive);
   if (isCanarying(state))
     return healthyCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
   if (state.healthyAllocs < state.desiredTotal) return "needs progress";
@@ -53,12 +70,24 @@ function progressOf(store: Store, { namespace, jobId }: Deployment, group: strin
 }
 
 /**
+ * A region whose canaries have passed is complete without promoting them. It keeps the old allocations until the other
+ * regions are complete too, so that their failure can move its traffic back at once.
+ */
+function trafficProgress({ isMultiregion }: Deployment, state: DeploymentState, { phase }: ProgressiveState): Progress {
+  if (!hasTrialInstances(state)) return "needs progress";
+  return isMultiregion && phase === "passed" ? "complete" : "moves traffic";
+}
+
+/**
  * Whether a group has an unhealthy allocation that will not be replaced, because no reschedule attempt is left. If the
  * group has no progress deadline, any unhealthy allocation is enough, because nothing else would ever end the
  * deployment.
  */
 function hasHopelessGroup(store: Store, { id, namespace, jobId, taskGroups }: Deployment): boolean {
-  const troubled = new Map(Object.entries(taskGroups ?? {}).filter(([, state]) => state.unhealthyAllocs > 0));
+  // The canaries of a progressive deployment must lose their traffic before it fails.
+  const isTroubled = (state: DeploymentState): boolean =>
+    state.unhealthyAllocs > 0 && (!state.progressive || state.promoted);
+  const troubled = new Map(Object.entries(taskGroups ?? {}).filter(([, state]) => isTroubled(state)));
   if (troubled.size === 0) return false;
   if ([...troubled.values()].some((state) => state.progressDeadlineNs === 0)) return true;
   const { allocations } = store;

@@ -41,6 +41,13 @@ import {
   ParameterizedJobConfig,
   PeriodicConfig,
   Port,
+  Progressive,
+  ProgressiveCheck,
+  ProgressiveMirror,
+  ProgressivePage,
+  ProgressiveQuery,
+  ProgressiveTester,
+  ProgressiveWebhook,
   RequestedDevice,
   ReschedulePolicy,
   Resources,
@@ -230,6 +237,21 @@ const volume = view(VolumeRequest, "Volume", [
 ]);
 const scaling = view(ScalingPolicy, "Scaling", [free("policy", "Policy")], "id type target createIndex modifyIndex");
 
+const progressiveCheck = view(ProgressiveCheck, "Check", [
+  one("prometheus", view(ProgressiveQuery, "Prometheus")),
+  one("web", view(ProgressivePage, "Web")),
+]);
+
+const progressive: View = {
+  ...view(Progressive, "Progressive", [
+    set("testers", view(ProgressiveTester, "Tester")),
+    one("mirror", view(ProgressiveMirror, "Mirror")),
+    set("checks", progressiveCheck),
+    set("webhooks", { ...view(ProgressiveWebhook, "Webhook"), joined: new Set(["events"]) }),
+  ]),
+  joined: new Set(["steps", "gates", "callerNamespaces"]),
+};
+
 export const groupView: View = view(
   TaskGroup,
   "TaskGroup",
@@ -241,7 +263,7 @@ export const groupView: View = view(
     one("migrate", view(MigrateStrategy, "Migrate")),
     one("reschedulePolicy", view(ReschedulePolicy, "ReschedulePolicy")),
     one("ephemeralDisk", view(EphemeralDisk, "EphemeralDisk")),
-    one("update", view(UpdateStrategy, "Update", [], "staggerNs")),
+    one("update", view(UpdateStrategy, "Update", [one("progressive", progressive)], "staggerNs")),
     set("networks", network),
     services,
     { as: "map", field: "volumes", view: () => volume },

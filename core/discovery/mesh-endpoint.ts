@@ -1,3 +1,4 @@
+import { trialMeta } from "#core/mesh";
 import { type Allocation, connectRoleOf, type MeshEndpoint, type Service } from "#core/model";
 
 interface EndpointFrom {
@@ -34,6 +35,7 @@ export function meshEndpointOf(
       drover_job: allocation.jobId,
       drover_job_version: String(from.job?.version ?? 0),
       drover_canary: String(isCanary),
+      ...trialMeta(allocation, service.name),
     },
     weight: service.weights?.passing ?? 1,
     wan: kind === "mesh" ? resolve(service.taggedAddresses?.["wan"] ?? "", undefined) : "",

@@ -45,6 +45,7 @@ const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["
   ["nodeReports", "AllocationUpdated"],
   ["deploymentStatus", "DeploymentStatusUpdate"],
   ["deploymentPromotion", "DeploymentPromotion"],
+  ["progressiveUpdate", "DeploymentTrafficUpdate"],
   ["deploymentHealth", "DeploymentAllocHealth"],
   ["nodeRegister", "NodeRegistration"],
   ["nodeDeregister", "NodeDeregistration"],

@@ -3,6 +3,7 @@ import type { AllocationPlacement, AllocationReport, ClientStatus, Job, Reschedu
 import { AllocMetric, mustReport, nodeStatuses } from "#core/model";
 import {
   groupOf,
+  isBaselineAt,
   type PlacementBatch,
   placementOf,
   placementRows,
@@ -20,6 +21,7 @@ import { registerServices } from "./apply-services.ts";
 import { claimVolumes } from "./apply-volumes.ts";
 import { forgetHealth, newChecksFinder, setHealth } from "./health.ts";
 import type { Applying, Outcome } from "./outcome.ts";
+import { beginTrial } from "./progressive.ts";
 
 const READY = nodeStatuses.indexOf("ready");
 
@@ -157,7 +159,7 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
     noteStatus(applying, slot, null);
     applying.countHealth(slot, 1);
     claimVolumes(applying, slot);
-    if (batch.isCanary) markCanary(applying, slot);
+    if (batch.isCanary) markCanary(applying, plan.deploymentId, slot);
     if (placement) linkPrevious(applying, slot, placement);
     for (const victim of evicted) nameSuccessor(store, victim, slot);
   }
@@ -168,7 +170,9 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
   return refused;
 }
 
-function markCanary(applying: Applying, slot: number): void {
+function markCanary(applying: Applying, deploymentId: string, slot: number): void {
+  beginTrial(applying, deploymentId, slot);
+  if (isBaselineAt(applying.store, slot)) return;
   const deploymentStatus = { healthy: null, timestampMs: 0, canary: true, modifyIndex: 0 };
   applying.store.changeAllocationControl(slot, { deploymentStatus });
   applying.addCanary(slot);

@@ -166,17 +166,31 @@ function revert(
 
 /** Promotes canaries. Refuses if some of them are not healthy yet. */
 export function applyDeploymentPromotion(applying: Applying, command: DeploymentPromotion): Result<Outcome> {
-  const { store, timeMs } = applying;
-  const found = activeDeployment(store, command.deploymentId, "promote");
+  const found = activeDeployment(applying.store, command.deploymentId, "promote");
   if (!found.ok) return found;
   const deployment = found.value;
   if (isReserved(deployment))
     return err("bad_request", "the deployment has no canaries in this region", {
       hint: "`drover deployment status` shows which region is deploying; select it with -region",
     });
-  const wanted = Object.entries(deployment.taskGroups ?? {}).filter(
+  const named = Object.entries(deployment.taskGroups ?? {}).filter(
     ([name, state]) => !state.promoted && (command.all || command.groups?.includes(name)),
   );
+  const wanted = named.filter(([, state]) => !state.progressive);
+  if (wanted.length < named.length && !wanted.some(([, state]) => isCanarying(state)))
+    return err("bad_request", "the canaries of a progressive deployment are promoted after its last step", {
+      hint: "`drover deployment skip` passes the current step, and `drover deployment approve` opens a gate",
+    });
+  return promoteGroups(applying, deployment, wanted, command.evaluation);
+}
+
+export function promoteGroups(
+  applying: Applying,
+  deployment: Deployment,
+  wanted: readonly (readonly [string, DeploymentState])[],
+  evaluation: DeploymentPromotion["evaluation"],
+): Result<Outcome> {
+  const { store, timeMs } = applying;
   const problems = wanted.flatMap(([name, state]) => {
     const healthy = healthyCanaries(store, state).length;
     const text = `Task group ${JSON.stringify(name)} has ${healthy}/${state.desiredCanaries} healthy allocations`;
@@ -197,7 +211,7 @@ export function applyDeploymentPromotion(applying: Applying, command: Deployment
   const isRunning = deployment.status === "running" && !isWaiting;
   const statusDescription = isRunning ? "Deployment is running" : deployment.statusDescription;
   putDeployment(applying, { ...deployment, taskGroups, statusDescription });
-  putEvaluation(applying, command.evaluation);
+  putEvaluation(applying, evaluation);
   applying.touchJob(deployment.namespace, deployment.jobId);
   return ok({});
 }
@@ -241,7 +255,7 @@ function judge(applying: Applying, slot: number, isHealthy: boolean): void {
 }
 
 /** Writes the statuses of an allocation again, so that its node and waiting queries notice a change to other fields. */
-function announce({ store, timeMs }: Applying, slot: number): void {
+export function announce({ store, timeMs }: Applying, slot: number): void {
   const [desired, client] = [store.allocations.desiredAt(slot), store.allocations.clientAt(slot)];
   store.setAllocationStatuses(slot, "desired", { desired, client, timeMs });
 }

@@ -29,6 +29,7 @@ import {
 import { PlacementBatch } from "#core/store";
 import { admissionCommandTypes } from "./admission-policies.ts";
 import { meshCommandTypes } from "./mesh.ts";
+import { progressiveCommandTypes } from "./progressive-commands.ts";
 import { autopilotCommandTypes } from "./autopilot.ts";
 import {
   DeploymentHealth,
@@ -424,6 +425,7 @@ export const commandTypes = {
   ...tokenCommandTypes,
   ...admissionCommandTypes,
   ...meshCommandTypes,
+  ...progressiveCommandTypes,
   ...quotaCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,

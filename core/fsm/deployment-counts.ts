@@ -1,10 +1,11 @@
-import { type Deployment, type DeploymentState, isCanarying, isDeploymentActive } from "#core/model";
-import type { Store } from "#core/store";
+import { type Deployment, type DeploymentState, hasTrialInstances, isCanarying, isDeploymentActive } from "#core/model";
+import { isBaselineAt, type Store } from "#core/store";
 
 interface GroupChange {
   placed: number;
   healthy: number;
   unhealthy: number;
+  healthyBaselines: number;
   readonly canaries: string[];
 }
 
@@ -20,14 +21,20 @@ export class DeploymentCounts {
    * placed or healthy once the servers have stopped it, or have replaced it because its node cannot be reached. It
    * still counts as unhealthy if it was.
    */
-  count({ allocations }: Store, slot: number, change: 1 | -1): void {
+  count(store: Store, slot: number, change: 1 | -1): void {
+    const { allocations } = store;
     const id = allocations.deployments.at(allocations.columns.deployment.get(slot));
     if (id === "") return;
     const counts = this.#group(id, allocations.groupAt(slot));
     const health = allocations.healthAt(slot);
     const isReplaced = allocations.columns.isReplaced.get(slot) === 1;
+    const isHealthy = health === "healthy" && allocations.isLiveAt(slot) && !isReplaced;
+    if (isBaselineAt(store, slot)) {
+      if (isHealthy) counts.healthyBaselines += change;
+      return;
+    }
     if (allocations.desiredAt(slot) === "run" && !isReplaced) counts.placed += change;
-    if (health === "healthy" && allocations.isLiveAt(slot) && !isReplaced) counts.healthy += change;
+    if (isHealthy) counts.healthy += change;
     if (health === "unhealthy") counts.unhealthy += change;
   }
 
@@ -50,7 +57,7 @@ export class DeploymentCounts {
   #group(deploymentId: string, group: string): GroupChange {
     const groups = this.#deployments.get(deploymentId) ?? new Map<string, GroupChange>();
     this.#deployments.set(deploymentId, groups);
-    const counts = groups.get(group) ?? { placed: 0, healthy: 0, unhealthy: 0, canaries: [] };
+    const counts = groups.get(group) ?? { placed: 0, healthy: 0, unhealthy: 0, healthyBaselines: 0, canaries: [] };
     groups.set(group, counts);
     return counts;
   }
@@ -80,7 +87,7 @@ export function progressDeadlineMs({ progressDeadlineNs }: DeploymentState, time
  * The deadline of such a group may have passed long ago, so it gets a new deadline when it loses a healthy allocation.
  */
 export function isSatisfied(state: DeploymentState): boolean {
-  return state.healthyAllocs >= (isCanarying(state) ? state.desiredCanaries : state.desiredTotal);
+  return isCanarying(state) ? hasTrialInstances(state) : state.healthyAllocs >= state.desiredTotal;
 }
 
 /** Returns the groups in which an allocation of this deployment has been stopped or replaced. */
@@ -110,18 +117,20 @@ function changedGroups(
     const placedCanaries =
       change.canaries.length > 0 ? [...(state.placedCanaries ?? []), ...change.canaries] : state.placedCanaries;
     if (!isActive) return change.canaries.length > 0 ? [[name, { ...state, placedCanaries }] as const] : [];
-    const { placed, healthy, unhealthy } = change;
-    if (placed === 0 && healthy === 0 && unhealthy === 0 && change.canaries.length === 0) return [];
+    const { placed, healthy, unhealthy, healthyBaselines } = change;
+    if ([placed, healthy, unhealthy, healthyBaselines, change.canaries.length].every((each) => each === 0)) return [];
     // Only the first placement counts as progress. If replacements counted too, a group whose allocations keep failing,
     // or keep crashing their nodes, would never miss its deadline.
     const isFirst = placed > 0 && state.placedAllocs === 0 && state.unhealthyAllocs === 0 && !hasLosses(name);
-    const hasProgress = healthy > 0 || isFirst || (healthy < 0 && isSatisfied(state));
+    const hasLost = healthy < 0 || healthyBaselines < 0;
+    const hasProgress = healthy > 0 || healthyBaselines > 0 || isFirst || (hasLost && isSatisfied(state));
     const next: DeploymentState = {
       ...state,
       placedCanaries,
       placedAllocs: state.placedAllocs + placed,
       healthyAllocs: state.healthyAllocs + healthy,
       unhealthyAllocs: state.unhealthyAllocs + unhealthy,
+      healthyBaselines: state.healthyBaselines + healthyBaselines,
       requireProgressByMs: hasProgress ? progressDeadlineMs(state, timeMs) : state.requireProgressByMs,
     };
     return [[name, next] as const];

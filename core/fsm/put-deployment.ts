@@ -1,4 +1,4 @@
-import { type Deployment, isDeploymentActive } from "#core/model";
+import { type Deployment, isDeploymentActive, progressiveStatesOf } from "#core/model";
 import type { Applying } from "./outcome.ts";
 
 export const SUPERSEDED = "Cancelled due to newer version of job";
@@ -10,7 +10,21 @@ export const PENDING = {
 
 /** Writes a deployment with the index and the time of the current log entry. */
 export function putDeployment({ store, index, timeMs }: Applying, deployment: Deployment): void {
-  store.putDeployment({ ...deployment, modifyIndex: index, modifyTimeMs: timeMs });
+  const taskGroups = isDeploymentActive(deployment) ? deployment.taskGroups : withoutSplits(deployment);
+  store.putDeployment({ ...deployment, taskGroups, modifyIndex: index, modifyTimeMs: timeMs });
+}
+
+/** A split of the traffic ends with its deployment, whatever has ended that. */
+function withoutSplits(deployment: Deployment): Deployment["taskGroups"] {
+  if (progressiveStatesOf(deployment).length === 0) return deployment.taskGroups;
+  const states = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => {
+    const { progressive: before, promoted } = state;
+    if (!before) return [name, state] as const;
+    const cut = before.phase !== "ended" && { message: deployment.statusDescription, acknowledged: 0, callers: 0 };
+    const ended = { phase: "ended", canaryPercent: promoted ? 100 : 0, checkpoint: "" } as const;
+    return [name, { ...state, progressive: { ...before, ...cut, ...ended } }] as const;
+  });
+  return Object.fromEntries(states);
 }
 
 /** Ends the deployment of a job that has changed or was stopped. */

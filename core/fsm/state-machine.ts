@@ -41,6 +41,7 @@ import { statusOf } from "./job-status.ts";
 import { meshRules } from "./mesh.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { DeploymentCounts } from "./deployment-counts.ts";
+import { progressiveRules } from "./progressive.ts";
 import { restoreRules } from "./restore.ts";
 import { SummaryChanges } from "./summary.ts";
 import { timelineRules } from "./timelines.ts";
@@ -221,6 +222,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...tokenRules,
   ...admissionRules,
   ...meshRules,
+  ...progressiveRules,
   ...quotaRules,
   ...variableRules,
   ...volumeRules,

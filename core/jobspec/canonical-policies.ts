@@ -94,6 +94,7 @@ export const defaultUpdate: UpdateStrategyDraft = {
   autoRevert: false,
   autoPromote: false,
   canary: 0,
+  progressive: null,
 };
 
 /**
@@ -108,6 +109,6 @@ export function canonicalJobUpdate(type: string, update: JobDraft["update"]): Up
 }
 
 /** Whether every field is present and has its zero value. */
-function isZero(update: UpdateStrategyDraft): boolean {
-  return Object.values(update).every((value) => value === 0 || value === false || value === "");
+function isZero({ progressive, ...update }: UpdateStrategyDraft): boolean {
+  return !progressive && Object.values(update).every((value) => value === 0 || value === false || value === "");
 }

@@ -17,6 +17,7 @@ import {
 import { canonicalAffinity, each } from "./canonical-parts.ts";
 import { canonicalService } from "./canonical-service.ts";
 import { canonicalTask } from "./canonical-task.ts";
+import { withProgressiveDefaults } from "./progressive.ts";
 
 /**
  * Fills in the defaults that Nomad's API client sets before it sends a job. The parse API does the same if
@@ -99,7 +100,7 @@ function canonicalGroup(group: TaskGroupDraft, job: JobDraft): TaskGroupDraft {
     update:
       group.update === null && job.update === null
         ? null
-        : overlay(group.update, job.update, canonicalJobUpdate("service", null)),
+        : withProgressiveDefaults(overlay(group.update, job.update, canonicalJobUpdate("service", null))),
     disconnect:
       disconnect === null
         ? null

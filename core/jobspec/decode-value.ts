@@ -72,6 +72,8 @@ function typedValue(value: Value, type: FieldType): unknown {
       return duration(value);
     case "int":
       return wholeNumber(value, undefined);
+    case "float":
+      return fraction(value);
     case "text":
     case "bool":
       return scalar(convert(value, type.kind === "text" ? stringType : boolType));
@@ -86,8 +88,14 @@ function typedValue(value: Value, type: FieldType): unknown {
 function typeOfField(type: FieldType): Type {
   if (type.kind === "list" || type.kind === "map") return { kind: type.kind, element: typeOfField(type.of) };
   if (type.kind === "text") return stringType;
-  if (type.kind === "int") return numberType;
+  if (type.kind === "int" || type.kind === "float") return numberType;
   return dynamicType;
+}
+
+function fraction(value: Value): number {
+  const number = Number(plainValue(convert(value, numberType)));
+  if (!Number.isFinite(number)) throw new UnsuitableValue("the number is too large");
+  return number;
 }
 
 function scalar(value: Value): unknown {

@@ -10,7 +10,14 @@
 export { parseForApi, type ParseRequest, readApiJob } from "./api.ts";
 export type { BlockSpec, NestedSpec } from "./block.ts";
 export { canonicalise } from "./canonicalise.ts";
-export { multiregionProblems, multiregionWarnings, regionalDraft, sharedDraft, sharedValuesOf } from "./multiregion.ts";
+export {
+  multiregionProblems,
+  regionStrategyOf,
+  multiregionWarnings,
+  regionalDraft,
+  sharedDraft,
+  sharedValuesOf,
+} from "./multiregion.ts";
 export { serverForm } from "./mutate.ts";
 export { nameFaults } from "./names.ts";
 export { parseNamespaceFile } from "./namespace-spec.ts";

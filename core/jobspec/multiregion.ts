@@ -93,3 +93,15 @@ export function multiregionWarnings({ multiregion, taskGroups }: JobDraft): Prob
     .filter(({ count }) => count && !counts.includes(count))
     .map(({ name }) => `The count of region ${quoted(name)} has no effect, because no group has count = 0`);
 }
+
+/**
+ * Returns how the regions of a job take turns. By default, a job that moves its traffic in steps deploys one region at
+ * a time. It never goes on to further regions after a failure.
+ */
+export function regionStrategyOf(draft: JobDraft): { readonly maxParallel: number; readonly onFailure: string } {
+  const { strategy } = draft.multiregion ?? {};
+  const [maxParallel, onFailure] = [strategy?.maxParallel ?? 0, strategy?.onFailure ?? ""];
+  if (![draft, ...(draft.taskGroups ?? [])].some(({ update }) => update?.progressive))
+    return { maxParallel, onFailure };
+  return { maxParallel: maxParallel || 1, onFailure: onFailure === "fail_local" ? "" : onFailure };
+}

@@ -13,6 +13,7 @@ import {
   UpdateStrategy,
 } from "#core/model";
 import { block, type Draft, type Extras, free, list } from "./block.ts";
+import { progressive } from "./progressive.ts";
 
 const shorthandTexts = ["version", "semver", "regexp", "set_contains"] as const;
 
@@ -99,6 +100,7 @@ export const ephemeralDisk = block(EphemeralDisk, "sticky migrate size=sizeMb");
 export const update = block(
   UpdateStrategy,
   `stagger max_parallel health_check min_healthy_time healthy_deadline progress_deadline canary auto_revert auto_promote`,
+  { blocks: { progressive } },
 );
 
 const scalingAttributes = "enabled min max type";

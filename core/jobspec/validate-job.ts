@@ -1,6 +1,7 @@
 import type { Job, TaskGroup } from "#core/model";
 import { isTimeZone, parseCron } from "#core/values";
 import { failed, firstIndexes, grouped, type Problems, quoted, when } from "./problems.ts";
+import { progressiveProblems } from "./progressive.ts";
 import { networkProblems, volumeProblems } from "./validate-network.ts";
 import { affinityProblems, constraintProblems, spreadProblems } from "./validate-placement.ts";
 import {
@@ -109,6 +110,7 @@ function groupProblems(group: TaskGroup, job: Job): Problems {
     ...disconnectProblems(group.disconnect, job),
     ...diskProblems(group.ephemeralDisk, group.name),
     ...updateProblems(group.update, job),
+    ...progressiveProblems(group, job),
     ...migrateProblems(group.migrate, job),
     ...scalingProblems(group.scaling, group),
     ...networkProblems(group),

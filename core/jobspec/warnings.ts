@@ -5,8 +5,8 @@ import { grouped, listed, type Problems, quoted, when } from "./problems.ts";
 /** Lists what is accepted but probably not intended. */
 export function jobWarnings(job: Job): Problems {
   const groups = job.taskGroups ?? [];
-  const promoting = groups.filter((group) => group.update?.autoPromote === true);
-  const withCanaries = groups.filter((group) => (group.update?.canary ?? 0) > 0);
+  const promoting = groups.filter((group) => group.update?.autoPromote === true && !group.update.progressive);
+  const withCanaries = groups.filter((group) => (group.update?.canary ?? 0) > 0 && !group.update?.progressive);
   return [
     ...groups.flatMap((group) => titled(`Group ${quoted(group.name)} has warnings`, groupWarnings(group))),
     ...when(

@@ -20,3 +20,4 @@ export {
 export { parseShares, type Share, subsetFilter } from "./split.ts";
 export * from "./proxy.ts";
 export { checkEnvoyVersion } from "./envoy-version.ts";
+export * from "./trial.ts";

@@ -13,6 +13,7 @@ import {
   RescheduleTracker,
 } from "./allocation.ts";
 import { NetworkResource } from "./network.ts";
+import { AllocTrial } from "./progressive-state.ts";
 import { TaskState } from "./task-state.ts";
 
 const taskCoresFields = {
@@ -65,6 +66,7 @@ const allocationControlFields = {
     ref.of(() => AllocState),
   ),
   deploymentStatus: ref(7, () => AllocDeploymentStatus, { nullable: true }),
+  trial: ref(8, () => AllocTrial, { nullable: true }),
 };
 /** Holds what the servers decided about an allocation after it was placed. */
 export interface AllocationControl extends InferFields<typeof allocationControlFields> {}

@@ -19,6 +19,7 @@ import { AllocatedResources } from "./allocated.ts";
 import { Job } from "./job.ts";
 import { AllocMetric } from "./metric.ts";
 import { DNSConfig } from "./network.ts";
+import { AllocTrial } from "./progressive-state.ts";
 import { Resources } from "./resources.ts";
 import { TaskState } from "./task-state.ts";
 import { clientStatuses, desiredStatuses } from "./words.ts";
@@ -146,6 +147,7 @@ const allocationFields = {
   allocModifyIndex: int(34),
   createTimeMs: instantMs(35),
   modifyTimeMs: instantMs(36),
+  trial: ref(37, () => AllocTrial, { nullable: true, omitEmpty: true, draftOmitEmpty: true }),
 };
 export interface Allocation extends InferFields<typeof allocationFields> {}
 export interface AllocationDraft extends DraftFields<typeof allocationFields> {}

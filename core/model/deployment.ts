@@ -15,6 +15,7 @@ import {
   type InferFields,
   type Struct,
 } from "#core/schema";
+import { ProgressiveState } from "./progressive-state.ts";
 import { deploymentStatuses } from "./words.ts";
 
 const deploymentStateFields = {
@@ -29,6 +30,10 @@ const deploymentStateFields = {
   placedAllocs: int(9),
   healthyAllocs: int(10),
   unhealthyAllocs: int(11),
+  /** The baseline of a progressive deployment runs the old version, so the counts above do not include it. */
+  desiredBaselines: int(12, { omitEmpty: true }),
+  healthyBaselines: int(13, { omitEmpty: true }),
+  progressive: ref(14, () => ProgressiveState, { nullable: true, omitEmpty: true }),
 };
 export interface DeploymentState extends InferFields<typeof deploymentStateFields> {}
 export interface DeploymentStateDraft extends DraftFields<typeof deploymentStateFields> {}
@@ -72,6 +77,31 @@ export function awaitsPromotion({ taskGroups, status }: Deployment): boolean {
   const waiting = Object.values(taskGroups ?? {}).filter(isCanarying);
   const isReady = waiting.every((state) => state.healthyAllocs >= state.desiredCanaries);
   return status === "running" && waiting.some((state) => !state.autoPromote) && isReady;
+}
+
+/** Whether a group has all the healthy canaries and baseline instances that it needs before its promotion. */
+export function hasTrialInstances(state: DeploymentState): boolean {
+  return state.healthyAllocs >= state.desiredCanaries && state.healthyBaselines >= state.desiredBaselines;
+}
+
+/** Returns the states of the groups whose traffic moves in steps. */
+export function progressiveStatesOf({ taskGroups }: Pick<Deployment, "taskGroups">): ProgressiveState[] {
+  return Object.values(taskGroups ?? {}).flatMap(({ progressive }) => progressive ?? []);
+}
+
+export function awaitsApproval(deployment: Deployment): boolean {
+  return deployment.status === "running" && progressiveStatesOf(deployment).some(({ phase }) => phase === "waiting");
+}
+
+/** Returns the status description of a running deployment that moves traffic, or undefined if it moves none. */
+export function trafficDescription(taskGroups: Deployment["taskGroups"]): string | undefined {
+  const shares = progressiveStatesOf({ taskGroups })
+    .filter(({ phase }) => phase !== "ended")
+    .map(({ service, canaryPercent, phase }) => {
+      const waits = phase === "waiting" ? " and requires approval" : "";
+      return `${canaryPercent} % of the traffic of ${service}${waits}`;
+    });
+  return shares.length === 0 ? undefined : `Deployment is running with ${shares.join(", ")}`;
 }
 
 export const BLOCKED_DESCRIPTION = "Deployment is complete but waiting for peer region";

@@ -114,7 +114,8 @@ export type MeshTopic =
   | "authority"
   | "gateways"
   | "endpoints"
-  | "health";
+  | "health"
+  | "split";
 
 const subjectFields = {
   topic: openWord<MeshTopic>(1),

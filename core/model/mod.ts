@@ -476,3 +476,6 @@ export { failureText, lastFailure, lastTrouble, type TaskFailure } from "./task-
 export { type LogTail, Timeline, type TimelineEvent } from "./timeline.ts";
 export * from "./proxy-task.ts";
 export * from "./mesh.ts";
+export * from "./progressive.ts";
+export * from "./progressive-state.ts";
+export * from "./progressive-group.ts";

@@ -5,12 +5,14 @@ import {
   durationNs,
   int,
   map,
+  ref,
   text,
   struct,
   type DraftFields,
   type InferFields,
   type Struct,
 } from "#core/schema";
+import { Progressive } from "./progressive.ts";
 
 const updateStrategyFields = {
   staggerNs: durationNs(1),
@@ -22,6 +24,7 @@ const updateStrategyFields = {
   autoRevert: bool(7),
   autoPromote: bool(8),
   canary: int(9),
+  progressive: ref(10, () => Progressive, { nullable: true, omitEmpty: true, draftOmitEmpty: true }),
 };
 export interface UpdateStrategy extends InferFields<typeof updateStrategyFields> {}
 export interface UpdateStrategyDraft extends DraftFields<typeof updateStrategyFields> {}

@@ -114,6 +114,7 @@ const regionProgressFields = {
   desiredTotal: int(8),
   healthyAllocs: int(9),
   awaitsPromotion: bool(10),
+  awaitsApproval: bool(11, { omitEmpty: true }),
 };
 export interface RegionProgress extends InferFields<typeof regionProgressFields> {}
 export const RegionProgress: Struct<RegionProgress> = struct("RegionProgress", regionProgressFields);

@@ -1,5 +1,5 @@
 /** Derives the catalogue of the mesh from the services that allocations offer. */
-import { ANY_SOURCE, coversSource, MESH_GATEWAY } from "#core/mesh";
+import { ANY_SOURCE, coversSource, isHiddenByTrial, MESH_GATEWAY, TRIAL_CHECK } from "#core/mesh";
 import type { MeshEndpoint, MeshInstance, RegisteredService } from "#core/model";
 import { rowKey, servicesAt, type Store, type WatchKey, watchKey } from "#core/store";
 import type { Entries } from "./entries.ts";
@@ -185,6 +185,9 @@ function instanceOf(store: Store, slot: number, service: RegisteredService): Mes
       meta: meta ?? {},
       weights: { passing: weight, warning: weight },
     },
-    checks: [{ checkId: "ready", status: isReady(store, slot, service) ? "passing" : "critical" }],
+    checks: [
+      { checkId: "ready", status: isReady(store, slot, service) ? "passing" : "critical" },
+      ...(isHiddenByTrial(meta) ? [{ checkId: TRIAL_CHECK, status: "critical" } as const] : []),
+    ],
   };
 }

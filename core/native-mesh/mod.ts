@@ -18,3 +18,4 @@ export {
 } from "./intentions.ts";
 export { NodeRights } from "./node-rights.ts";
 export { readSubject, subjectKey, type SubjectName, TRUST_DOMAIN } from "./subjects.ts";
+export { type TrafficSplit, trafficSplitsOf } from "./traffic-split.ts";

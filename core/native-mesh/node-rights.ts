@@ -30,6 +30,8 @@ export class NodeRights {
   }
 
   mayRead({ topic, namespace, region }: SubjectName): boolean {
+    // A node learns the ID of a deployment from the instances that its proxies call, which may be in Consul.
+    if (topic === "split") return true;
     if (topic === "exported-services" || topic === "exported-subsets") return this.#hasMeshGateway;
     if (COMMON_TOPICS.includes(topic) || this.#services.has(namespace)) return true;
     if (topic === "endpoints" && !region && this.#hasMeshGateway) return true;

@@ -17,6 +17,7 @@ import { Entries } from "./entries.ts";
 import { parseEntryKind } from "./entry.ts";
 import { instanceFilter } from "./instance-filter.ts";
 import { intentionsFor } from "./intentions.ts";
+import { trafficSplitsOf } from "./traffic-split.ts";
 
 /**
  * All regions use this trust domain, and identities name their region. Two regions therefore need only each other's
@@ -72,6 +73,8 @@ export function readSubject(store: Store, subject: SubjectName, region: string):
       return asJson(endpointRows(store, subject, region));
     case "health":
       return asJson(healthRows(store, subject, region));
+    case "split":
+      return asJson({ value: trafficSplitsOf(store, name), watch: [watchKey.row("deployments", name)] });
     default:
       return err("not_built", `this server does not know the topic ${JSON.stringify(topic)}`, {
         hint: "upgrade the servers before the nodes",

@@ -78,10 +78,12 @@ function changesFor({ preempted }: GroupPlacements["placements"][number]): numbe
 
 /**
  * Returns the fields to override for placements that use an earlier version of the job. Such placements do not belong
- * to the deployment of the new version.
+ * to the deployment of the new version, unless they are its baseline.
  */
-function versionOf({ job }: GroupPlacements): Partial<PlanResult> {
-  return job ? { jobVersion: job.version, jobCreateIndex: job.createIndex, deploymentId: "" } : {};
+function versionOf({ job, isCanary }: GroupPlacements): Partial<PlanResult> {
+  return job
+    ? { jobVersion: job.version, jobCreateIndex: job.createIndex, ...(!isCanary && { deploymentId: "" }) }
+    : {};
 }
 
 /** Creates an evaluation for each job that loses allocations to these placements. */

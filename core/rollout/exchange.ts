@@ -2,6 +2,7 @@
 import { uuidFrom } from "#core/base";
 import { type Command, reactionTo, type RolloutName } from "#core/fsm";
 import {
+  awaitsApproval,
   awaitsPromotion,
   isDeploymentActive,
   isForgottenReport,
@@ -121,5 +122,6 @@ export function progressOf(store: Store, { namespace, jobId, id }: RolloutName, 
     desiredTotal: groups.reduce((sum, state) => sum + state.desiredTotal, 0),
     healthyAllocs: groups.reduce((sum, state) => sum + state.healthyAllocs, 0),
     awaitsPromotion: awaitsPromotion(deployment),
+    awaitsApproval: awaitsApproval(deployment),
   };
 }

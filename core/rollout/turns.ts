@@ -11,6 +11,7 @@ import {
   isDeploymentActive,
   isReserved,
   ownPartOf,
+  progressiveStatesOf,
   type Rollout,
   type RolloutRecord,
   type RolloutRegion,
@@ -48,7 +49,10 @@ export function nextTurnStep(store: Store, record: RolloutRecord, writing: Rollo
 /** Returns the next status of a deployment, if any. The current one must already be recorded in the region's part. */
 function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deployment: Deployment): Change | undefined {
   const { status } = deployment;
-  if (status === "unblocking") return { status: "successful", statusDescription: "Deployment completed successfully" };
+  if (status === "unblocking") {
+    const isSettled = progressiveStatesOf(deployment).every(({ phase, failure }) => phase === "ended" && !failure);
+    return isSettled ? { status: "successful", statusDescription: "Deployment completed successfully" } : undefined;
+  }
   // Wait for the scheduler. Only it can tell whether there is anything to deploy, and whether to revert on a failure.
   const isUnscheduled = status === "running" && isReserved(deployment);
   if (isUnscheduled && awaitsScheduler(store, deployment)) return undefined;

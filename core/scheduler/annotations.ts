@@ -31,14 +31,15 @@ export function desiredUpdates(plan: GroupPlan | SystemGroupPlan, preemptions: n
   const leaving = plan.stop.filter(({ description }) => description === reasons.migrated).length;
   // Allocations of a system job leave a node without being replaced.
   const migrate = Math.min(leaving, plan.place.length);
+  const baselines = plan.canaries.filter(({ job }) => job).length;
   return empty(DesiredUpdates, {
     ignore: plan.ignored,
     migrate,
-    place: plan.place.length - migrate + missing,
+    place: plan.place.length - migrate + missing + baselines,
     stop: plan.stop.length - migrate,
     inPlaceUpdate: plan.inPlace.length,
     destructiveUpdate: plan.destructive.length,
-    canary: isSystem && plan.desiredCanaries > 0 ? plan.steps.length : plan.canaries.length,
+    canary: isSystem && plan.desiredCanaries > 0 ? plan.steps.length : plan.canaries.length - baselines,
     rescheduleNow: plan.rescheduled,
     rescheduleLater: plan.delayed.length,
     preemptions,

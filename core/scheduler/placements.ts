@@ -1,6 +1,14 @@
 import type { AllocationPlacement, AllocMetric, Job, TaskGroup } from "#core/model";
 import type { NodeScores, Usage } from "#core/store";
 
+export interface Place {
+  readonly nameIndex: number;
+  /** The slot of the allocation that this one replaces. */
+  readonly previous: number | undefined;
+  /** The earlier version of the job that the allocation must run, if the rollout does not allow the new one yet. */
+  readonly job?: Job | undefined;
+}
+
 /** A new allocation. Nodes and other allocations are named by their slots. */
 export interface PlannedPlacement {
   readonly node: number;

@@ -1,26 +1,22 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import { type Reunion, reunite } from "./absence.ts";
+import type { Baseline } from "./baseline.ts";
+import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
 import { type UpdateKind, updateKind } from "./changes.ts";
 import { Departures } from "./departures.ts";
+import type { Place } from "./placements.ts";
 import { type Delayed, findBroken, type Moment } from "./reschedule.ts";
 import type { Residence } from "./residence.ts";
-import { type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
+import { isOnTrial, type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
 import { withoutPauses } from "./steps.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
-
-export interface Place {
-  readonly nameIndex: number;
-  /** The slot of the allocation that this one replaces. */
-  readonly previous: number | undefined;
-  /** The earlier version of the job that the allocation must run, if the rollout does not allow the new one yet. */
-  readonly job?: Job | undefined;
-}
 
 /** The changes to the allocations of one group. Allocations are named by their slots. */
 export interface GroupPlan {
   readonly group: TaskGroup;
   readonly place: readonly Place[];
+  /** The places that name an earlier version of the job belong to the baseline. */
   readonly canaries: readonly Place[];
   readonly stop: readonly Stop[];
   readonly inPlace: readonly number[];
@@ -41,6 +37,7 @@ export interface GroupPlan {
   readonly resumed: readonly number[];
   /** The number of canaries that a rollout of this version has in the group. */
   readonly desiredCanaries: number;
+  readonly baseline?: Baseline | undefined;
 }
 
 /** The context that is shared by the reconciliation of all groups of a job. */
@@ -64,7 +61,7 @@ export function reconcileGroup(
 ): GroupPlan {
   const kindOf = kindFinder(job, group);
   const isStep = (slot: number): boolean => kindOf(store.allocations.jobAt(slot)) === "destructive";
-  const isCanary = (slot: number): boolean => rollout?.canaries.has(slot) ?? false;
+  const isCanary = (slot: number): boolean => rollout !== undefined && isOnTrial(rollout, slot);
   const holders = holdersAmong(store, job, slots, moment);
   const reunion = reunite(store, slots, holders, { ...moment, group, isOutdated: isStep, isCanary });
   const kept = keptAfter(holders, reunion);
@@ -87,16 +84,15 @@ export function reconcileGroup(
   const previous = [...moving, ...left].slice(0, names.length);
   const now = {
     here: staying,
-    outdated: sorted.destructive.length + previous.filter(isStep).length,
+    outdated: sorted.destructive.concat(previous.filter(isStep)),
     joining: sorted["in-place"].filter((slot) => store.allocations.healthAt(slot) !== "healthy").length,
   };
   const pace = rollout ? paceOf(store, job, group, rollout, now) : unlimited;
   const filled = fillNames(store, { names, previous, isStep, pace });
   const destructive = worstFirst(store, sorted.destructive).slice(0, filled.replaceable);
-  const canaries = rollout ? planCanaries(store, kept, rollout, pace, departures) : noCanaries;
+  const canaries = rollout ? planCanaries(store, kept, { group, rollout, pace, departures }) : noCanaries;
   const waiting = sorted.destructive.length - destructive.length + canaries.staying.length;
-  const remaining = new Set([...staying, ...canaries.staying]);
-  for (const slot of destructive) remaining.delete(slot);
+  const remaining = without([...staying, ...canaries.staying], destructive);
   const occupied = new Set(reunion.away.length > 0 ? [...used, ...names] : []);
   const isWanted = (slot: number): boolean =>
     isCanary(slot) ? canaries.isWanted(slot) : occupied.has(store.allocations.columns.nameIndex.get(slot));
@@ -122,7 +118,14 @@ export function reconcileGroup(
     absent: departures.newlyAbsent([...replaced, ...remaining, ...canaries.moving, ...away]),
     resumed: reunion.resumed,
     desiredCanaries: pace.canaries,
+    baseline: pace.baseline,
   };
+}
+
+function without(slots: readonly number[], removed: readonly number[]): Set<number> {
+  const rest = new Set(slots);
+  for (const slot of removed) rest.delete(slot);
+  return rest;
 }
 
 function reunionStops(store: Store, { needless, lost }: Reunion): Stop[] {
@@ -164,7 +167,7 @@ function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | u
   const { allocations } = store;
   const isLeft = (slot: number): boolean => {
     const desired = allocations.desiredAt(slot);
-    if (allocations.columns.isReplaced.get(slot) === 1 || rollout?.canaries.has(slot)) return false;
+    if (allocations.columns.isReplaced.get(slot) === 1 || (rollout && isOnTrial(rollout, slot))) return false;
     // A node reports an allocation as lost after stopping it because no server could be reached.
     if (desired === "run") return allocations.clientAt(slot) === "lost";
     return desired === "evict" || replacedLater.has(store.controlAt(slot).desiredDescription);
@@ -239,48 +242,6 @@ export function worstFirst({ allocations }: Store, slots: readonly number[]): nu
   return slots.toSorted((left, right) => rank(left) - rank(right));
 }
 
-interface CanaryPlan {
-  readonly place: readonly Place[];
-  readonly stop: readonly Stop[];
-  readonly staying: readonly number[];
-  /** The canaries that cannot stay where they are and need replacements. */
-  readonly moving: readonly number[];
-  /** Whether a canary belongs to the current rollout. */
-  readonly isWanted: (slot: number) => boolean;
-}
-
-const noCanaries: CanaryPlan = { place: [], stop: [], staying: [], moving: [], isWanted: () => false };
-
-/**
- * Starts the canaries that are missing, and stops those that no rollout needs any more. A canary has the name of the
- * allocation that it will replace.
- */
-function planCanaries(
-  store: Store,
-  kept: readonly number[],
-  { canaries, number }: Rollout,
-  pace: Pace,
-  departures: Departures,
-): CanaryPlan {
-  const { columns } = store.allocations;
-  const isWanted = (slot: number): boolean => pace.canaries > 0 && columns.deployment.get(slot) === number;
-  const all = kept.filter((slot) => canaries.has(slot));
-  const wanted = all.filter(isWanted);
-  const needless = all.filter((slot) => !isWanted(slot));
-  const moving = wanted.filter((slot) => departures.leaves(slot));
-  const staying = wanted.filter((slot) => !departures.leaves(slot));
-  const missing = Math.max(0, pace.canaries - staying.length);
-  const used = new Set(staying.map((slot) => columns.nameIndex.get(slot)));
-  const names = freeNames(pace.mayStartCanaries ? missing : Math.min(missing, moving.length), used);
-  return {
-    place: names.map((nameIndex, at) => ({ nameIndex, previous: moving[at] })),
-    stop: [...departures.stops(moving), ...needless.map((slot) => stopOf(store, slot, reasons.notNeeded))],
-    staying,
-    moving,
-    isWanted,
-  };
-}
-
 /**
  * Returns the allocations that occupy the names of a group. A finished batch allocation gives up its name if the job
  * now asks for different work. It also does so if a newer allocation has the same name, because a change of work cannot
@@ -314,13 +275,6 @@ function byNameIndex({ allocations: { columns } }: Store): (left: number, right:
   return (left, right) =>
     columns.nameIndex.get(left) - columns.nameIndex.get(right) ||
     columns.createIndex.get(left) - columns.createIndex.get(right);
-}
-
-/** Returns the lowest name indexes that are not in use. */
-function freeNames(count: number, used: ReadonlySet<number>): number[] {
-  const names: number[] = [];
-  for (let index = 0; names.length < count; index++) if (!used.has(index)) names.push(index);
-  return names;
 }
 
 export function sortByUpdate(

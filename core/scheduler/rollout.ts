@@ -7,10 +7,16 @@ import {
   isDeploymentActive,
   isDeploymentOf,
   type Job,
+  progressiveServiceOf,
+  ProgressiveState,
+  progressiveStatesOf,
+  ProgressiveStep,
   type TaskGroup,
+  trafficDescription,
 } from "#core/model";
 import { empty } from "#core/schema";
-import type { Store } from "#core/store";
+import { isBaselineAt, type Store } from "#core/store";
+import { type Baseline, baselineOf, firstTrial } from "./baseline.ts";
 
 /** The rollout of the job version that is being scheduled. */
 export interface Rollout {
@@ -22,6 +28,8 @@ export interface Rollout {
   readonly number: number | undefined;
   /** The slots of all canaries that nobody has promoted, including those of earlier versions. */
   readonly canaries: ReadonlySet<number>;
+  /** The slots of all baseline allocations, including those of earlier deployments. */
+  readonly baselines: ReadonlySet<number>;
   /**
    * Whether this version is an automatic revert. A revert needs no canaries, because it restores a stable version and
    * there might be nobody to promote them.
@@ -41,13 +49,20 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
   const known = [...numbers].map((number) => store.deployments.get(allocations.deployments.at(number)));
   const states = known.flatMap((each) => Object.values(each?.taskGroups ?? {})).filter((state) => !state.promoted);
   const canaries = states.flatMap((state) => (state.placedCanaries ?? []).map((id) => allocations.slotOf(id)));
+  const hasBaselines = known.some((each) => each && progressiveStatesOf(each).length > 0);
   return {
+    baselines: new Set(hasBaselines ? slots.filter((slot) => isBaselineAt(store, slot)) : []),
     deployment,
     reservedId: reserved?.id,
     beginsRevert: latest !== undefined && hasReverted(latest) && followsDirectly(store, job, latest),
     number: deployment && allocations.deployments.find(deployment.id),
     canaries: new Set(canaries.filter((slot) => slot !== undefined)),
   };
+}
+
+/** Whether an allocation runs beside the regular ones, as a canary or in a baseline. */
+export function isOnTrial({ canaries, baselines }: Rollout, slot: number): boolean {
+  return canaries.has(slot) || baselines.has(slot);
 }
 
 /**
@@ -69,6 +84,7 @@ export interface Pace {
   readonly canaries: number;
   /** Whether missing canaries may be started. Lost ones are replaced in any case. */
   readonly mayStartCanaries: boolean;
+  readonly baseline?: Baseline | undefined;
 }
 
 export const unlimited: Pace = { replaceable: Infinity, mayGrow: true, canaries: 0, mayStartCanaries: false };
@@ -78,8 +94,8 @@ const held: Pace = { replaceable: 0, mayGrow: false, canaries: 0, mayStartCanari
 export interface GroupState {
   /** The slots of all allocations that stay on their nodes. */
   readonly here: readonly number[];
-  /** The number of allocations that the new version has to replace. */
-  readonly outdated: number;
+  /** The slots of the allocations that the new version has to replace. */
+  readonly outdated: readonly number[];
   /** The number of allocations that this plan adds to the rollout by an in-place update and that are not healthy. */
   readonly joining: number;
 }
@@ -99,18 +115,24 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
   const { maxParallel, canary } = group.update;
   const { deployment } = rollout;
   if (deployment === undefined) {
-    const canaries = now.outdated > 0 && !rollout.beginsRevert ? canary : 0;
-    if (canaries > 0) return { ...held, canaries, mayStartCanaries: true };
+    const canaries = now.outdated.length > 0 && !rollout.beginsRevert ? canary : 0;
+    if (canaries > 0) return { ...held, canaries, mayStartCanaries: true, ...firstTrial(store, group, now.outdated) };
     return { ...unlimited, replaceable: Math.max(0, maxParallel - now.joining) };
   }
   const state = deploymentStateOf(deployment, group.name);
   const isUnpromoted = state !== undefined && isCanarying(state);
   const isRunning = isDeploymentActive(deployment) && deployment.status !== "paused";
   if (isUnpromoted && isDeploymentActive(deployment))
-    return { ...held, canaries: state.desiredCanaries, mayStartCanaries: isRunning };
+    return {
+      ...held,
+      canaries: state.desiredCanaries,
+      mayStartCanaries: isRunning,
+      baseline: baselineOf(store, job, state),
+    };
   if (deployment.status === "successful") return { ...unlimited, replaceable: maxParallel };
   // A failed deployment must not replace old allocations. If none are left, the group may still grow.
-  if (!isRunning) return { ...held, mayGrow: deployment.status !== "paused" && now.outdated === 0 && !isUnpromoted };
+  if (!isRunning)
+    return { ...held, mayGrow: deployment.status !== "paused" && now.outdated.length === 0 && !isUnpromoted };
   return { ...unlimited, replaceable: Math.max(0, maxParallel - undecided(store, rollout, now.here) - now.joining) };
 }
 
@@ -131,6 +153,7 @@ export interface GroupTarget {
   readonly group: string;
   readonly desiredTotal: number;
   readonly desiredCanaries: number;
+  readonly baseline?: Baseline | undefined;
 }
 
 /**
@@ -151,8 +174,8 @@ export function changedTargets(deployment: Deployment | undefined, targets: read
 
 /** Creates the deployment of a job version for the groups that have a target. */
 export function newDeployment(job: Job, id: string, priority: number, targets: readonly GroupTarget[]): Deployment {
-  const updates = new Map((job.taskGroups ?? []).map(({ name, update }) => [name, update]));
-  const states = targets.map((target) => [target.group, stateFor(updates.get(target.group) ?? null, target)] as const);
+  const groups = new Map((job.taskGroups ?? []).map((group) => [group.name, group]));
+  const states = targets.map((target) => [target.group, stateFor(groups.get(target.group), target)] as const);
   return empty(Deployment, {
     id,
     namespace: job.namespace,
@@ -168,18 +191,36 @@ export function newDeployment(job: Job, id: string, priority: number, targets: r
   });
 }
 
-function stateFor(update: TaskGroup["update"], { desiredTotal, desiredCanaries }: GroupTarget): DeploymentState {
+function stateFor(
+  group: TaskGroup | undefined,
+  { desiredTotal, desiredCanaries, baseline }: GroupTarget,
+): DeploymentState {
+  const update = group?.update;
   return empty(DeploymentState, {
-    autoRevert: update?.autoRevert ?? false,
+    autoRevert: Boolean(update?.autoRevert || update?.progressive),
     autoPromote: update?.autoPromote ?? false,
     progressDeadlineNs: update?.progressDeadlineNs ?? 0,
     desiredCanaries,
     desiredTotal,
+    ...(group && baseline && progressiveStart(group, baseline)),
   });
+}
+
+function progressiveStart(group: TaskGroup, { job, count }: Baseline): Partial<DeploymentState> {
+  const block = group.update?.progressive;
+  const progressive = empty(ProgressiveState, {
+    service: progressiveServiceOf(group, block?.service ?? "")?.name ?? "",
+    baselineVersion: job.version,
+    phase: "preparing",
+    steps: (block?.steps ?? []).map((percent) => empty(ProgressiveStep, { percent })),
+  });
+  return { autoPromote: true, desiredBaselines: count, progressive };
 }
 
 /** Returns the status description of a running deployment, which says whether canaries must be promoted first. */
 export function runningDescription(groups: Deployment["taskGroups"]): string {
+  const traffic = trafficDescription(groups);
+  if (traffic !== undefined) return traffic;
   const waiting = Object.values(groups ?? {}).filter(isCanarying);
   if (waiting.length === 0) return "Deployment is running";
   const isAutomatic = waiting.every((state) => state.autoPromote);

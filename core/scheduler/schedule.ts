@@ -23,12 +23,12 @@ import { countNodes } from "./distinct.ts";
 import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
 import { placingOrder } from "./group-order.ts";
 import { withoutExhausted } from "./metric.ts";
-import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
+import type { GroupPlacements, Place, PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
 import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
-import { type GroupPlan, type Place, reconcileGroup } from "./reconcile.ts";
+import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { QuotaBudget, type QuotaShortage } from "./quota-budget.ts";
 import { Residence } from "./residence.ts";
 import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
@@ -227,9 +227,9 @@ class Scheduling {
     const jobNodes = this.#jobNodes();
     const targets: GroupTarget[] = [];
     for (const plan of yield* placingOrder(this.#store, this.#job, affordable, candidates)) {
-      const { group, desiredCanaries } = plan;
+      const { group, desiredCanaries, baseline } = plan;
       const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
-      if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });
+      if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries, baseline });
     }
     yield;
     const quotaShortage = this.#quota?.reportRefusals(this.#failures, this.#queued);

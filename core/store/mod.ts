@@ -44,3 +44,4 @@ export { DEFAULT_HOST_NETWORK, hostNetworkAddresses, type NodeAddresses } from "
 export { noRestoration, type Restoration } from "./restoration.ts";
 export { hasSameSpec } from "./spec.ts";
 export { finishedWorkFinder } from "./finished-work.ts";
+export { isBaselineAt } from "./baseline.ts";

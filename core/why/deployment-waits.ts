@@ -81,6 +81,12 @@ function canaryWait({ job }: Situation, state: DeploymentState, group: string): 
     const remedy = "The rollout continues when all of them are healthy.";
     return empty(JobWait, { kind: "canaries", group, message, remedy });
   }
+  if (state.progressive) {
+    const { canaryPercent, service, phase } = state.progressive;
+    const message = `The canaries of group ${name} get ${canaryPercent} % of the traffic of ${service} (${phase}).`;
+    const remedy = state.progressive.message;
+    return empty(JobWait, { kind: "canaries", group, message, remedy });
+  }
   const message = `The canaries of group ${name} are healthy and wait for their promotion.`;
   const remedy = autoPromote
     ? "The servers promote them in a moment."

@@ -316,6 +316,13 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     provider: usually("consul", "The mesh of the services that have a `connect` block and name no provider."),
     certificate_ttl: usually("24h", "How long the certificate of a service is valid, from `1m` to `720h`."),
   },
+  "mesh.endpoint": {
+    "": "Lets the checks and webhooks of [progressive deployments](../../progressive-delivery.md#checks-and-webhooks) reach an address.",
+    url: "The allowed URL. Web checks and webhooks may also use the paths below it.",
+    uses: "What jobs may use it for: `prometheus`, `web` or `webhook`.",
+    namespaces: "The namespaces whose jobs may use it. By default, all may.",
+    secret_headers: "Headers that the servers add to each request. Each value is `env:NAME` or `file:PATH`.",
+  },
   tls: {
     "": "Encrypts the connections of the agent with [TLS](../../tls.md).",
     http: usually(false, "Uses TLS for the HTTP API."),

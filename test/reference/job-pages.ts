@@ -4,6 +4,7 @@ import { emptyDraft, type FieldType } from "#core/schema";
 import { formatDuration } from "#core/values";
 import { jobMeanings } from "./job-meanings.ts";
 import { code, Glossary, page, type Pages, section, table } from "./markdown.ts";
+import { progressiveMeanings } from "./progressive-meanings.ts";
 import { serviceMeanings } from "./service-meanings.ts";
 
 type Draft = Readonly<Record<string, unknown>>;
@@ -25,7 +26,11 @@ const INTRODUCTION = `A job file describes one job in HCL. [Job files](../../job
 
 export function jobPages(): Pages {
   const blocks = allBlocks();
-  const glossary = new Glossary("test/reference/job-meanings.ts", { ...jobMeanings, ...serviceMeanings });
+  const glossary = new Glossary("test/reference/job-meanings.ts", {
+    ...jobMeanings,
+    ...serviceMeanings,
+    ...progressiveMeanings,
+  });
   const sorted = [...blocks.values()].sort((left, right) => (left.name < right.name ? -1 : 1));
   const pages: Pages = new Map(sorted.map((block) => [`job/${block.name}.md`, pageOf(block, blocks, glossary)]));
   const rows = sorted.map((block) => [linkTo(block), glossary.of(block.name)[0]]);

@@ -112,7 +112,7 @@ function systemFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 }
 
 /**
- * Checks the number of allocations of a group. At most its count plus its canaries may run, apart from allocations on
+ * Checks the number of allocations of a group. At most its count plus its canaries and baseline may run, apart from allocations on
  * unreachable nodes. The group must also reach its count, for which ended allocations and those that wait for room are
  * included. It may fall short only while its rollout cannot proceed.
  */
@@ -128,7 +128,7 @@ function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
     allocations.isLiveAt(slot) && allocations.clientAt(slot) !== "unknown" && !absent.has(slot);
   const deployment = decision.deployment ?? store.latestDeployment(job.namespace, job.id);
   const state = deployment?.jobVersion === job.version ? deployment.taskGroups?.[group.name] : undefined;
-  const canaries = state && !state.promoted ? state.desiredCanaries : 0;
+  const canaries = state && !state.promoted ? state.desiredCanaries + state.desiredBaselines : 0;
   const running = staying.filter(isHere).length + coming;
   if (running > group.count + canaries)
     return [`group ${group.name} asks for ${group.count} allocations and runs ${running}`];

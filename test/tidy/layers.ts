@@ -27,7 +27,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   sharing: [...nounsOnWire, "store"],
   fsm: [...nounsOnWire, "store", "diff", "keyring", "native-mesh", "sharing", "sign-in", "tokens", "variables"],
   hcl: ["base", "values"],
-  jobspec: [...nounsOnWire, "hcl", "leases"],
+  jobspec: [...nounsOnWire, "hcl", "leases", "canary"],
   audit: ["base"],
   admission: nouns,
   "admission-rules": [...nounsOnWire, "admission", "connect", "diff", "drivers", "hcl"],
@@ -35,7 +35,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["base", "values", "config"],
   template: ["base", "values"],
   mesh: ["base", "values"],
-  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh"],
+  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh", "canary"],
   scheduler: [...nounsOnWire, "store", "diff"],
   pipeline: [...nounsOnWire, "store", "fsm", "scheduler"],
   why: [...nounsOnWire, "store", "scheduler", "rollout"],
@@ -44,7 +44,8 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   drain: [...nounsOnWire, "store", "fsm"],
   events: [...nounsOnWire, "store", "fsm", "acl", "variables"],
   leases: ["base", "values"],
-  canary: ["base"],
+  canary: [...nouns, "mesh"],
+  progressive: [...nouns, "store", "fsm", "deployment", "canary", "mesh", "native-mesh"],
   raft: ["base"],
   log: ["base"],
   gossip: ["base"],
@@ -52,7 +53,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   runner: nouns,
   connect: [...nouns, "mesh"],
   consul: [...nouns, "store", "keyring", "discovery", "mesh", "connect"],
-  discovery: [...nouns, "runner", "connect"],
+  discovery: [...nouns, "runner", "connect", "mesh"],
 };
 
 /** Core modules in which `async`, `await` and `Promise` may occur. */

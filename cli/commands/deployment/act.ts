@@ -22,3 +22,15 @@ export function deploymentAction(
   };
   return { usage: "[options] <deployment id>", usesApi: true, flags: actionFlags, run };
 }
+
+/** Returns the common parts of the commands that act on the steps of a progressive deployment. */
+export function stepAction(
+  doing: string,
+  action: Omit<DeploymentAction, "failure">,
+): ReturnType<typeof deploymentAction> {
+  const help = "Acts only on this group. May be given several times.";
+  return {
+    ...deploymentAction(doing, action, ({ flags }) => ({ Groups: flags.list("group") })),
+    flags: [{ name: "group", type: "list", value: "group", help }],
+  };
+}

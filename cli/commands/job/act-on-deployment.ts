@@ -6,7 +6,7 @@ import { monitorEvaluation } from "./monitor.ts";
 
 /** An action on a deployment: its endpoint, its body, and the words for its messages. */
 export interface DeploymentAction {
-  readonly endpoint: "deployment.fail" | "deployment.pause" | "deployment.promote" | "deployment.unblock";
+  readonly endpoint: `deployment.${"fail" | "pause" | "promote" | "unblock" | "skip" | "approve" | "abort"}`;
   readonly body?: object;
   /** The prefix of the error message if the action fails. */
   readonly failure: string;
@@ -50,7 +50,7 @@ export async function actOnDeployment(
   if (done !== undefined) io.out(`Deployment ${JSON.stringify(id)} ${done}${reverted}\n`);
   // After `deployment fail`, there is nothing to follow unless the job reverts to another version. Monitoring would
   // only report the requested failure as an error.
-  const isOver = endpoint === "deployment.fail" && revertedJobVersion === null;
+  const isOver = ["deployment.fail", "deployment.abort"].includes(endpoint) && revertedJobVersion === null;
   if (evalId === "" || (isOver && context.program !== product.compatibleName)) return 0;
   if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));
   io.out(`Evaluation ID: ${evalId}\n`);

@@ -1,5 +1,12 @@
 import { product } from "#core/base";
-import { AllocListStub, awaitsPromotion, Deployment, hasReverted, isDeploymentActive } from "#core/model";
+import {
+  AllocListStub,
+  awaitsApproval,
+  awaitsPromotion,
+  Deployment,
+  hasReverted,
+  isDeploymentActive,
+} from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure, explainRetry } from "./failed-allocation.ts";
@@ -35,9 +42,10 @@ export async function followDeployment(
     if (!read.ok) return fail(context, "Error reading deployment: ", read.failure);
     if (shown === "" && (await isInNewestRollout(context, read.value)))
       return followRollout(context, read.value, verbose, pollMs);
-    const text = deploymentText(read.value, verbose);
+    // The counts of requests change all the time, so they alone are no reason to print again.
+    const text = deploymentText(read.value, verbose, undefined, false);
     if (text !== shown) {
-      io.out(`\n${timestamp(context.nowMs())}\n${text}\n`);
+      io.out(`\n${timestamp(context.nowMs())}\n${deploymentText(read.value, verbose)}\n`);
       changedAtMs = context.nowMs();
       retryCheckAtMs = Infinity;
     }
@@ -58,6 +66,12 @@ export async function followDeployment(
     if (context.program !== product.compatibleName && awaitsPromotion(read.value)) {
       io.out(
         `\nThe canaries are healthy. \`${context.program} job promote ${read.value.jobId}\` continues the rollout.\n`,
+      );
+      return 0;
+    }
+    if (context.program !== product.compatibleName && awaitsApproval(read.value)) {
+      io.out(
+        `\nThe next step waits at a gate. \`${context.program} deployment approve ${idShower(verbose)(id)}\` begins it.\n`,
       );
       return 0;
     }

@@ -114,6 +114,12 @@ function exitCodeOf(context: Context, progress: RolloutProgress): number | undef
     context.io.out(`\nThe canaries in region ${waiting.region} are healthy. ${promote} continues the rollout.\n`);
     return 0;
   }
+  const gated = regions.find(({ awaitsApproval }) => awaitsApproval);
+  if (gated && broken.length === 0 && context.program !== product.compatibleName) {
+    const approve = command("deployment approve", gated, gated.deploymentId);
+    context.io.out(`\nThe next step in region ${gated.region} waits at a gate. ${approve} begins it.\n`);
+    return 0;
+  }
   const hasFailed = broken.some(({ status }) => status === "failed");
   if (!regions.every((each) => isAtRest(each, hasFailed))) return undefined;
   const cause = broken.find((each) => !/peer region|changed in region/.test(each.statusDescription)) ?? broken[0];
@@ -136,5 +142,5 @@ function isAtRest(region: RegionProgress, hasFailed: boolean): boolean {
   if (!isDeploymentActive(region)) return true;
   const isComplete = region.status === "blocked" || region.status === "unblocking";
   if (!region.isAnswering) return region.isLeaving || hasFailed || isComplete;
-  return hasFailed && (region.status === "blocked" || region.awaitsPromotion);
+  return hasFailed && (region.status === "blocked" || region.awaitsPromotion || region.awaitsApproval);
 }

@@ -9,3 +9,4 @@ export { REFUSED_FILE, refusedIn } from "./refused.ts";
 export { findRunRoot, ownProcess, RECORD_FILE, RunFolder, type RunRecord, runRoot } from "./run-folder.ts";
 export { checkServiceNames, meantText } from "./service-names.ts";
 export { readWanted, WANTED_FILE, wantedOf } from "./wanted.ts";
+export { readStatistics, type Statistics, versionReading } from "./statistics.ts";

@@ -1,3 +1,3 @@
 /** Builds the snapshots of sidecars and gateways from the state of the region, and keeps their certificates fresh. */
 export { NativeMesh } from "./source.ts";
-export type { ServerAccess } from "./followed.ts";
+export type { Followed, ServerAccess } from "./followed.ts";

@@ -14,6 +14,7 @@ import {
   type ExportedTarget,
   type ServedService,
   type SubjectName,
+  type TrafficSplit,
   TRUST_DOMAIN,
   type TrustedRegion,
 } from "#core/native-mesh";
@@ -53,6 +54,7 @@ export interface Contents {
   readonly gateways: readonly HealthRow[];
   readonly endpoints: readonly HealthRow[];
   readonly health: readonly HealthRow[];
+  readonly split: readonly TrafficSplit[];
 }
 
 /** Reads the state of the mesh for one proxy. A value is undefined until it has arrived. */

@@ -119,6 +119,17 @@ export class WorkloadProxy implements Disposable {
     return (this.#sent?.resources ?? []).filter((resource) => this.#isAcknowledged(resource));
   }
 
+  /** Whether Envoy uses the routes of the newest snapshot. */
+  get hasRoutes(): boolean {
+    const routes = this.acknowledged().filter(({ kind }) => kind === "route");
+    return !this.#mistake && routes.length === this.#sent?.set.route.size;
+  }
+
+  /** Says why Envoy has refused a route or a cluster, if it has. */
+  get routingRefusal(): string | undefined {
+    return this.#refused().find(({ kind }) => kind === "route" || kind === "cluster")?.reason;
+  }
+
   /** Sends requests to Envoy's admin interface, for example for its counters. */
   async ask<T>(use: (admin: EnvoyAdmin) => Promise<Result<T>>): Promise<Result<T>> {
     const pinned = this.#request.pinAdmin();

@@ -6,7 +6,7 @@ export { jobWrites } from "./handlers/job-writes.ts";
 export { loadOpenApi } from "./handlers/openapi.ts";
 export { YieldQueue } from "./json-list.ts";
 export type { JsonSchema, OpenApiDocument, Operation } from "./openapi/types.ts";
-export type { ClientsPort, DiagnosisPort, HttpPorts } from "./ports.ts";
+export type { ClientsPort, ProgressivePort, DiagnosisPort, HttpPorts } from "./ports.ts";
 export { readOverview } from "./regions/overview.ts";
 export { HttpServer } from "./server.ts";
 export type { ObservedRequest, RequestObserver } from "./observer.ts";

@@ -23,7 +23,9 @@ import type {
 } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { Membership } from "#server/membership";
+import type { CallerReport } from "#core/model";
 import type { Mesh } from "#server/mesh";
+import type { ProgressiveCommand } from "#server/progressive";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
@@ -44,6 +46,14 @@ export interface ClientsPort {
    * when `signal` aborts.
    */
   ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
+}
+
+/** Reaches the progressive deployments, which only the leader drives. */
+export interface ProgressivePort {
+  /** Returns the pause until the node's next reports. */
+  hear(nodeId: string, reports: readonly CallerReport[]): Result<number>;
+  /** Returns the index at which the command has taken effect. */
+  obey(deploymentId: string, command: ProgressiveCommand, groups: readonly string[]): Promise<Result<number>>;
 }
 
 /** Changes jobs in several regions. */
@@ -135,6 +145,7 @@ export interface HttpPorts {
   readonly keyring: Keyring;
   readonly membership: Membership;
   readonly mesh: Mesh;
+  readonly progressive: ProgressivePort;
   readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;

@@ -53,6 +53,8 @@ export interface JobsPorts extends StatePorts, GatewayPorts {
   readonly policies: AdmissionPolicies;
   readonly clusters?: KnownClusters;
   readonly limits: JobLimits;
+  /** Refuses a job whose progressive deployment would make the servers call a forbidden address. */
+  readonly refuseDestinations?: (job: Job) => Result<never> | undefined;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -140,7 +142,7 @@ export class Jobs {
     const admitted = await this.#complete(sent, context, body);
     if (!admitted.ok) return admitted;
     const { job } = admitted.value;
-    return refuseSystemScaling(job) ?? admitted;
+    return refuseSystemScaling(job) ?? this.#ports.refuseDestinations?.(job) ?? admitted;
   }
 
   async #complete(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {

@@ -31,6 +31,7 @@ export function describeDeployment(deployment: Deployment, earlier: readonly Tim
     timelineEvent(createTimeMs, "Created", "", `Began to roll out version ${jobVersion}`),
     ...Object.entries(deployment.taskGroups ?? {}).flatMap(([group, state]) => [
       timelineEvent(modifyTimeMs, "Progress", group, progressOf(state)),
+      ...trafficEvents(modifyTimeMs, group, state),
       ...(state.promoted ? [timelineEvent(modifyTimeMs, "Promoted", group, "The canaries were promoted")] : []),
     ]),
     timelineEvent(modifyTimeMs, "Status", "", `${status}: ${statusDescription}`),
@@ -39,6 +40,20 @@ export function describeDeployment(deployment: Deployment, earlier: readonly Tim
   const events = facts.filter(({ type, subject, message }) => latest.get(`${type} ${subject}`) !== message);
   const names = { id, namespace, jobId, jobVersion, name: jobId, deploymentId: id };
   return empty(Timeline, { ...names, kind: "deployment", status, verdict: shortened(statusDescription), events });
+}
+
+function trafficEvents(timeMs: number, group: string, { progressive }: DeploymentState): TimelineEvent[] {
+  if (!progressive) return [];
+  const { service, steps, canaryPercent, phase, failure } = progressive;
+  const decided = (steps ?? []).filter(({ verdict }) => verdict !== "" && verdict !== "inconclusive");
+  const share = `The new version gets ${canaryPercent} % of the traffic of ${service}`;
+  const remark = failure === "" ? (phase === "waiting" ? " and waits for approval" : "") : `. ${failure}`;
+  return [
+    ...decided.map(({ percent, verdict, reason }) =>
+      timelineEvent(timeMs, "Step", `${group} ${percent} %`, `${verdict}: ${reason}`),
+    ),
+    timelineEvent(timeMs, "Traffic", group, share + remark),
+  ];
 }
 
 function progressOf(state: DeploymentState): string {

@@ -158,6 +158,8 @@ const scheduling = [
   deploymentAction("pause", "pause", { Pause: true }),
   deploymentAction("promote", "promote", { All: true }),
   deploymentAction("unblock", "unblock"),
+  deploymentAction("abort", "fail"),
+  ...["skip", "approve"].map((action) => ({ ...deploymentAction(action, "promote"), answers: /moves no traffic/ })),
   deploymentAction("allocation-health", "set-alloc-health", { HealthyAllocationIDs: ["<newAlloc>"] }),
 ];
 
@@ -358,6 +360,7 @@ const mesh = [
   row("DELETE /v1/mesh/intention?source=web&destination=<newIntention>", WRITE_MESH),
   row("GET /v1/mesh/ca/roots", "is:valid"),
   row("WRITE /v1/mesh/ca/rotate?revoke=true", "operator:keyring-rotate", { answers: /^(200|409) / }),
+  row("POST /v1/mesh/traffic", "is:node-secret", { body: {} }),
   row("POST /v1/mesh/watch", "is:node-secret", { body: {} }),
   // No caller of the matrix runs a service of the mesh, so all of them must be refused.
   row("POST /v1/mesh/ca/sign", "is:node-of-the-service", { body: { Namespace: "team", Service: "shop" } }),

@@ -1,7 +1,15 @@
 import { escapeRegex } from "#core/values";
-import type { Bin, CallerReading, VersionReading } from "#core/canary";
+import type { CallerReading, VersionReading } from "#core/canary";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
-import { heldBy, type HeldResource, RunFolder, type RunRecord } from "#mesh/local";
+import {
+  heldBy,
+  type HeldResource,
+  readStatistics,
+  RunFolder,
+  type RunRecord,
+  type Statistics,
+  versionReading,
+} from "#mesh/local";
 import { counterPattern, isCallerOf, mayCall, routedShares } from "../split/callers.ts";
 
 /** The service to measure, and the subsets of its stable (`from`) and new (`to`) version. */
@@ -9,19 +17,6 @@ export interface Measured {
   readonly service: string;
   readonly from: string;
   readonly to: string;
-}
-
-interface Stats {
-  readonly stats: readonly {
-    readonly name?: string;
-    readonly value?: number;
-    readonly histograms?: { readonly details: readonly StatsHistogram[] };
-  }[];
-}
-
-interface StatsHistogram {
-  readonly name: string;
-  readonly totals: readonly { readonly lower_bound: number; readonly width: number; readonly count: number }[];
 }
 
 const nothing: VersionReading = {
@@ -89,7 +84,7 @@ async function readCaller(
   if (!isCallerOf(listeners.value, measured.service)) return undefined;
   // The counters are read after the configuration, so they are at least as recent and cover every version in it.
   const held = await heldBy(admin, folder.path);
-  const stats = await admin.json<Stats>(statsPath(measured));
+  const stats = await readStatistics(admin, clustersOf(measured));
   if (!held || !stats.ok) return silent;
   const reading = (version: string): VersionReading => {
     const found = readingOf(stats.value, measured.service, version);
@@ -126,46 +121,15 @@ function concerns({ kind, name }: HeldResource, service: string): boolean {
   return name === service || name.startsWith(`${service}:`);
 }
 
-/**
- * Returns the admin path for the statistics of both versions. It requests Envoy's finest histogram bins, because the
- * default bins do not distinguish 12 from 22 ms.
- */
-function statsPath({ service, from, to }: Measured): string {
-  const clusters = `(failover-target~[0-9]+~)?(${escapeRegex(from)}|${escapeRegex(to)})\\.${counterPattern(service)}\\..*\\.consul`;
-  const names = "(retry\\.)?upstream_rq_(completed|5xx)|upstream_rq_(total|active|time)|membership_healthy";
-  const filter = `^cluster\\.${clusters}\\.(${names}|outlier_detection\\.ejections_active)$`;
-  return `/stats?format=json&usedonly&histogram_buckets=detailed&filter=${encodeURIComponent(filter)}`;
+function clustersOf({ service, from, to }: Measured): string {
+  return `(failover-target~[0-9]+~)?(${escapeRegex(from)}|${escapeRegex(to)})\\.${counterPattern(service)}\\..*\\.consul`;
 }
 
-function readingOf({ stats }: Stats, service: string, version: string): VersionReading {
-  const isOurs = (name: string): boolean =>
-    name.replace(/^cluster\.(?:failover-target~\d+~)?/, "").startsWith(`${version}.${service.replaceAll(":", "_")}.`);
-  // Envoy leaves out counters that were never incremented.
-  const values = stats.flatMap(({ name, value }) =>
-    name !== undefined && value !== undefined && isOurs(name) ? [[name, value] as const] : [],
+function readingOf(stats: Statistics, service: string, version: string): VersionReading {
+  const beginning = `${version}.${service.replaceAll(":", "_")}.`;
+  return versionReading(stats, (name) =>
+    name.replace(/^cluster\.(?:failover-target~\d+~)?/, "").startsWith(beginning)
+      ? name.slice(name.lastIndexOf(".consul.") + ".consul.".length)
+      : undefined,
   );
-  const sum = (suffix: string): number | undefined => {
-    const found = values.filter(([name]) => name.endsWith(`.consul.${suffix}`));
-    return found.length === 0 ? undefined : found.reduce((total, [, value]) => total + value, 0);
-  };
-  const retries = sum("retry.upstream_rq_completed") ?? 0;
-  const histograms = stats.flatMap(({ histograms: all }) => all?.details ?? []).filter(({ name }) => isOurs(name));
-  return {
-    started: sum("upstream_rq_total") ?? 0,
-    active: sum("upstream_rq_active") ?? 0,
-    // Envoy counts retried attempts separately. The version has answered those too, so they are added.
-    completed: (sum("upstream_rq_completed") ?? 0) + retries,
-    errors: (sum("upstream_rq_5xx") ?? 0) + (sum("retry.upstream_rq_5xx") ?? 0),
-    retries,
-    healthy: sum("membership_healthy"),
-    ejected: sum("outlier_detection.ejections_active") ?? 0,
-    latencies: binsOf(histograms.filter(({ name }) => name.endsWith(".consul.upstream_rq_time"))),
-  };
-}
-
-function binsOf(histograms: readonly StatsHistogram[]): Bin[] {
-  const counts = new Map<number, Bin>();
-  for (const { lower_bound: lower, width, count } of histograms.flatMap(({ totals }) => totals))
-    counts.set(lower, [lower, width, (counts.get(lower)?.[2] ?? 0) + count]);
-  return [...counts.values()].toSorted((left, right) => left[0] - right[0]);
 }

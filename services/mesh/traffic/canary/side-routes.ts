@@ -1,6 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { CanaryPlan, Tester } from "#core/canary";
-import { escapeRegex } from "#core/values";
+import { type CanaryPlan, testerMatch } from "#core/canary";
 import {
   clearEntry,
   type ConfigEntry,
@@ -157,7 +156,7 @@ export class SideRoutes {
   #ownRoutes(): RouterRoute[] {
     const { testers, to } = this.#plan;
     return testers.map((tester) => ({
-      Match: { HTTP: { Header: [headerOf(tester)] } },
+      Match: { HTTP: { Header: [testerMatch(tester)] } },
       Destination: { ServiceSubset: to },
     }));
   }
@@ -166,12 +165,6 @@ export class SideRoutes {
     const own = new Set(this.#ownRoutes().map(keyOf));
     return (routes ?? []).filter((route) => !own.has(keyOf(route)));
   }
-}
-
-function headerOf({ kind, name, value }: Tester): RouterHeader {
-  if (kind === "header") return value === undefined ? { Name: name, Present: true } : { Name: name, Exact: value };
-  const wanted = value === undefined ? "[^;]*" : escapeRegex(value);
-  return { Name: "cookie", Regex: `(?:.*;\\s*)?${escapeRegex(name)}=${wanted}(?:;.*)?` };
 }
 
 /**

@@ -1,5 +1,5 @@
-import { err, type Result } from "#core/base";
-import { DeploymentUpdateResponse } from "#core/model";
+import { err, ok, type Result } from "#core/base";
+import { DeploymentUpdateResponse, progressiveStatesOf } from "#core/model";
 import { bool, list, type Struct, struct, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { DeploymentUpdated } from "#server/jobs";
@@ -44,7 +44,22 @@ function reply(updated: Result<DeploymentUpdated>): Reply {
 
 const fail: Handler = async (request, ports) => reply(await ports.deployments.fail(idOf(request)));
 
+/** Creates the handler of a command for the steps of a progressive deployment. */
+function steer(command: "skip" | "approve" | "abort"): Handler {
+  return action(async (id, { groups }, ports) => {
+    const deployment = ports.state.store().deployments.get(id);
+    if (!deployment) return err("invalid", "deployment not found");
+    const movesTraffic = progressiveStatesOf(deployment).some(({ phase }) => phase !== "ended");
+    if (command === "abort" && !movesTraffic) return ports.deployments.fail(id);
+    const done = await ports.progressive.obey(id, command, groups ?? []);
+    return done.ok ? ok({ index: done.value, evalId: "", revertedJobVersion: null }) : done;
+  });
+}
+
 export const deploymentWrites = {
+  "deployment.skip": steer("skip"),
+  "deployment.approve": steer("approve"),
+  "deployment.abort": steer("abort"),
   "deployment.fail": fail,
   "deployment.pause": action((id, { pause }, ports) => ports.deployments.pause(id, pause)),
   "deployment.promote": action((id, { all, groups }, ports) => ports.deployments.promote(id, all, groups ?? [])),

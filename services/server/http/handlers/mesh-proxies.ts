@@ -2,7 +2,16 @@
 import { permissionDenied } from "#core/acl";
 import { parseBool } from "#core/api";
 import { err, ok, type Result } from "#core/base";
-import { MESH_SUBJECTS_MAX, MeshCertificate, MeshSignRequest, type MeshTopic, MeshWatch } from "#core/model";
+import {
+  CALLER_REPORTS_MAX,
+  CallerReports,
+  CallerReportsResponse,
+  MESH_SUBJECTS_MAX,
+  MeshCertificate,
+  MeshSignRequest,
+  type MeshTopic,
+  MeshWatch,
+} from "#core/model";
 import { readSubject } from "#core/native-mesh";
 import { type Store, type TableName, type WatchKey, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
@@ -60,6 +69,13 @@ const watch = forNodes(async (nodeId, request, ports) => {
   return answer(query, request, ports);
 });
 
+const report = forNodes(async (nodeId, request, ports) => {
+  const body = decodeBody(CallerReports, request.body);
+  if (!body.ok) return failed(body.failure);
+  const heard = ports.progressive.hear(nodeId, (body.value.reports ?? []).slice(0, CALLER_REPORTS_MAX));
+  return heard.ok ? json(encodeJson(CallerReportsResponse, { pauseMs: heard.value })) : failed(heard.failure);
+});
+
 const rotate: Handler = async ({ query }, ports) =>
   acknowledged(await ports.mesh.authority.rotate(parseBool(query("revoke") ?? "") === true));
 
@@ -70,4 +86,5 @@ export const meshProxyHandlers = {
   "mesh.roots.rotate": rotate,
   "mesh.certificate.sign": sign,
   "mesh.watch": watch,
+  "mesh.traffic.report": report,
 } satisfies Partial<Handlers>;

@@ -1,6 +1,6 @@
 /** Turns requests about a job that runs in several regions into rollouts. */
 import { err, ok, type Result } from "#core/base";
-import { listed, multiregionProblems, sharedDraft } from "#core/jobspec";
+import { listed, multiregionProblems, regionStrategyOf, sharedDraft } from "#core/jobspec";
 import {
   failureModes,
   Job,
@@ -91,8 +91,8 @@ export async function registerInRegions(
   const preserveCounts = sent.preserveCounts || (operation === "register" && original?.stop === true);
   const options = { submission, preserveCounts, preserveResources, evalPriority, policyOverride: policyOverride.value };
   const wish = { namespace, jobId: draft.id ?? "", operation, job: encodeJsonDraft(Job, draft), ...options };
-  const { maxParallel, onFailure } = draft.multiregion?.strategy ?? {};
-  const strategy = { maxParallel: maxParallel ?? 0, onFailure: failureModes.find((mode) => mode === onFailure) ?? "" };
+  const { maxParallel, onFailure } = regionStrategyOf(draft);
+  const strategy = { maxParallel, onFailure: failureModes.find((mode) => mode === onFailure) ?? "" };
   const rollout = { targets, ...strategy, noShutdownDelay: false, checkIndexes: checkIndexes.value };
   return submit(wish, rollout, request, ports);
 }

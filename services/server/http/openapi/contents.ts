@@ -135,6 +135,9 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "deployment.promote": deploymentAction,
   "deployment.unblock": deploymentAction,
   "deployment.health": deploymentAction,
+  "deployment.skip": deploymentAction,
+  "deployment.approve": deploymentAction,
+  "deployment.abort": deploymentAction,
 
   "nodes.list": { page: model.NodeListStub },
   "node.read": { answer: { of: model.Node, members: { Drain: "boolean" } } },
@@ -175,6 +178,7 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "mesh.roots.list": { answer: model.MeshTrust },
   "mesh.roots.rotate": {},
   "mesh.certificate.sign": { body: model.MeshSignRequest, answer: model.MeshCertificate },
+  "mesh.traffic.report": { body: model.CallerReports, answer: model.CallerReportsResponse },
   "mesh.watch": { body: model.MeshWatch, answer: { list: object } },
 
   "variables.list": { page: model.Variable },

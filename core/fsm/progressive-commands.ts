@@ -1,0 +1,18 @@
+import { Evaluation, ProgressiveState } from "#core/model";
+import { type InferFields, int, ref, struct, text } from "#core/schema";
+
+const updateFields = {
+  deploymentId: text(1),
+  group: text(2),
+  progressive: ref(3, () => ProgressiveState),
+  desiredCanaries: int(4),
+  desiredBaselines: int(5),
+  /** It is written only if the scheduler has something to do. */
+  evaluation: ref(6, () => Evaluation, { nullable: true }),
+};
+
+export type ProgressiveUpdate = InferFields<typeof updateFields>;
+
+export const progressiveCommandTypes = {
+  progressiveUpdate: { number: 400, payload: struct("ProgressiveUpdate", updateFields) },
+} as const;

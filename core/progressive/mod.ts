@@ -1,0 +1,9 @@
+/**
+ * Decides how a deployment with a `progressive` block moves traffic. On the leader, a `Progression` runs a canary of
+ * `core/canary` together with the instances that it needs. On the nodes of callers, `withSplit` applies its shares to
+ * the discovery chain of either mesh, and a `RequestMeter` counts the requests.
+ */
+export { mayCall, reportPauseMs } from "./callers.ts";
+export { RequestMeter } from "./counts.ts";
+export { Progression } from "./progression.ts";
+export { type SplitFacts, trialDeploymentsOf, withSplit } from "./split-chain.ts";

@@ -1,0 +1,58 @@
+import type { Result } from "#core/base";
+import type { Bin, VersionReading } from "#core/canary";
+import type { EnvoyAdmin } from "#integrations/envoy-admin";
+
+export interface Statistics {
+  readonly stats: readonly {
+    readonly name?: string;
+    readonly value?: number;
+    readonly histograms?: { readonly details: readonly StatsHistogram[] };
+  }[];
+}
+
+interface StatsHistogram {
+  readonly name: string;
+  readonly totals: readonly { readonly lower_bound: number; readonly width: number; readonly count: number }[];
+}
+
+/**
+ * Reads the statistics by which a canary is judged, for the clusters that match a pattern. It requests Envoy's finest
+ * histogram bins, because the default bins do not distinguish 12 from 22 ms.
+ */
+export function readStatistics(admin: EnvoyAdmin, clusters: string): Promise<Result<Statistics>> {
+  const names = "(retry\\.)?upstream_rq_(completed|5xx)|upstream_rq_(total|active|time)|membership_healthy";
+  const filter = `^cluster\\.${clusters}\\.(${names}|outlier_detection\\.ejections_active)$`;
+  return admin.json(`/stats?format=json&usedonly&histogram_buckets=detailed&filter=${encodeURIComponent(filter)}`);
+}
+
+/**
+ * Adds up the statistics of one version. `ownName` returns the name of a statistic without that of its cluster, or
+ * undefined if the cluster belongs to another version.
+ */
+export function versionReading({ stats }: Statistics, ownName: (name: string) => string | undefined): VersionReading {
+  // Envoy leaves out counters that were never incremented.
+  const sum = (wanted: string): number | undefined => {
+    const found = stats.filter(({ name }) => name !== undefined && ownName(name) === wanted);
+    return found.length === 0 ? undefined : found.reduce((total, { value = 0 }) => total + value, 0);
+  };
+  const retries = sum("retry.upstream_rq_completed") ?? 0;
+  const histograms = stats.flatMap(({ histograms: all }) => all?.details ?? []);
+  return {
+    started: sum("upstream_rq_total") ?? 0,
+    active: sum("upstream_rq_active") ?? 0,
+    // Envoy counts retried attempts separately. The version has answered those too, so they are added.
+    completed: (sum("upstream_rq_completed") ?? 0) + retries,
+    errors: (sum("upstream_rq_5xx") ?? 0) + (sum("retry.upstream_rq_5xx") ?? 0),
+    retries,
+    healthy: sum("membership_healthy"),
+    ejected: sum("outlier_detection.ejections_active") ?? 0,
+    latencies: binsOf(histograms.filter(({ name }) => ownName(name) === "upstream_rq_time")),
+  };
+}
+
+function binsOf(histograms: readonly StatsHistogram[]): Bin[] {
+  const counts = new Map<number, Bin>();
+  for (const { lower_bound: lower, width, count } of histograms.flatMap(({ totals }) => totals))
+    counts.set(lower, [lower, width, (counts.get(lower)?.[2] ?? 0) + count]);
+  return [...counts.values()].toSorted((left, right) => left[0] - right[0]);
+}

@@ -1,0 +1,3 @@
+/** Applies the splits of progressive deployments to the proxies of a node, and reports what these measure. */
+export { SplitReporter } from "./reporter.ts";
+export { SplitSource } from "./source.ts";
