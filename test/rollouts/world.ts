@@ -106,7 +106,7 @@ export class RegionsWorld {
   readonly regions: ReadonlyMap<string, Region>;
   /** Called after every simulated second. */
   onSecond: () => void = () => {};
-  readonly #time = new ManualTime();
+  readonly time = new ManualTime();
   readonly #lines: string[] = [];
   #last = "";
   #seconds = 0;
@@ -114,9 +114,9 @@ export class RegionsWorld {
   constructor(names: readonly string[], seed = 1) {
     this.random = new Prng(seed);
     // The regions date their log entries with this time.
-    this.#time.adjust(1_700_000_000_000);
-    this.network = new RegionNetwork(names, this.#time, this.random);
-    this.regions = new Map(names.map((name, at) => [name, new Region(name, this.network, this.#time, seed * 10 + at)]));
+    this.time.adjust(1_700_000_000_000);
+    this.network = new RegionNetwork(names, this.time, this.random);
+    this.regions = new Map(names.map((name, at) => [name, new Region(name, this.network, this.time, seed * 10 + at)]));
   }
 
   region(name: string): Region {
@@ -139,7 +139,7 @@ export class RegionsWorld {
 
   async pass(seconds: number): Promise<this> {
     for (let left = seconds; left > 0; left--) {
-      await this.#time.pass(1000);
+      await this.time.pass(1000);
       this.#seconds++;
       for (const { world } of this.regions.values()) world.pass(1);
       this.onSecond();

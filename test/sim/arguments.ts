@@ -30,6 +30,8 @@ export const usage = `usage: npm run sim                          a short tour
        npm run sim -- gossip [options]       simulated gossip pools
        npm run sim -- log                    a power failure at every step of a small log
        npm run sim -- canary [--seeds N]     canary rollouts (default 10000 of each kind)
+       npm run sim -- progressive            the verdicts of progressive deployments (default 10000 of each kind)
+       npm run sim -- progressive-regions    progressive deployments through three regions (default 2000 seeds)
        npm run sim -- deployment [options]   rollouts of job versions (default 50000 seeds)
        npm run sim -- scheduler [options]    the scheduler against a slow model (default 200000 seeds)
        npm run sim:long                      every history of a small cluster
@@ -62,12 +64,16 @@ const commands = [
   "gossip",
   "log",
   "canary",
+  "progressive",
+  "progressive-regions",
   "deployment",
   "scheduler",
   "exhaustive",
 ] as const;
 const defaultSeeds = new Map([
   ["canary", 10_000],
+  ["progressive", 10_000],
+  ["progressive-regions", 2_000],
   ["deployment", 50_000],
   ["scheduler", 200_000],
 ]);

@@ -38,6 +38,14 @@ async function runLog(): Promise<number> {
   return violation === undefined ? exitCodes.clean : exitCodes.safety;
 }
 
+async function runProgressive({ command, seeds, seed, from }: SimArguments): Promise<number> {
+  const report =
+    command === "progressive"
+      ? (await import("./progressive/verdicts.ts")).reportVerdicts
+      : (await import("./progressive/regions.ts")).reportRegions;
+  return (await report(output, seed === undefined ? seeds : 1, seed ?? from)) ? exitCodes.clean : exitCodes.safety;
+}
+
 async function tour(args: SimArguments): Promise<number> {
   const { isDeterministic, runRaft } = await import("./raft-command.ts");
   output.write(usage);
@@ -86,6 +94,7 @@ async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "log") return runLog();
   if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
   if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);
+  if (args.command === "progressive" || args.command === "progressive-regions") return runProgressive(args);
   if (args.command === "canary")
     return (await import("./canary/report.ts")).writeReports(output, args.seeds, args.from)
       ? exitCodes.clean
