@@ -10,6 +10,7 @@ import { federation } from "./federation/fault.ts";
 import { Figures } from "./figures.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
+import { progressiveKills, progressiveUnderLoad } from "./progressive-fault.ts";
 import { regionFaults, shortRegionFault } from "./region/faults.ts";
 import { killedInRollout } from "./rollout-fault.ts";
 import { secretsMatrix } from "./secrets-fault.ts";
@@ -38,6 +39,7 @@ const groups: readonly (readonly Fault[])[] = [
   [rollingUpgrade],
   [secretsMatrix],
   [federation],
+  [progressiveKills, progressiveUnderLoad],
 ];
 
 /** The default number of concurrent trials. Trials mostly wait, so they can share the processors. */

@@ -51,3 +51,5 @@ export { recordingTask, SecretsJob } from "./secrets-job.ts";
 export { SecretsWorld } from "./secrets-world.ts";
 export { OtlpReceiver, type ReceivedSpan } from "./otlp-receiver.ts";
 export { NativeRegion, sampleSidecar } from "./native-region.ts";
+export { Load } from "./request-load.ts";
+export { type MeshProvider, ProgressiveRegion } from "./progressive-region.ts";
