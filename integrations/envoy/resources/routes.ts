@@ -137,8 +137,12 @@ function sharesOf(chain: DiscoveryChain, node: ChainNode, factor: number, depth:
   return (node.Splits ?? []).flatMap(({ Definition: definition, Weight: weight = 0, NextNode: next }) => {
     const target = chain.Nodes[next];
     if (!target || depth >= DEPTH_MAX) return [];
-    if (target.Type === "splitter") return sharesOf(chain, target, (factor * weight) / 100, depth + 1);
     const changes = headerChanges(definition?.RequestHeaders, definition?.ResponseHeaders);
+    if (target.Type === "splitter")
+      return sharesOf(chain, target, (factor * weight) / 100, depth + 1).map((share) => ({
+        ...share,
+        changes: { ...changes, ...share.changes },
+      }));
     return [{ cluster: clusterNameOf(chain, target), weight: factor * weight, changes }];
   });
 }
