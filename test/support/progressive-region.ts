@@ -20,6 +20,8 @@ interface Version {
   readonly text: string;
   readonly flaw?: "errors" | "slow" | "crash";
   readonly count?: number;
+  /** The time that an answer takes. The flaw `slow` doubles it. */
+  readonly latencyMs?: number;
   /** The content of the `progressive` block. */
   readonly settings?: string;
 }
@@ -203,7 +205,7 @@ export class ProgressiveRegion {
   }
 
   async #register(name: string, provider: MeshProvider, version: Version, sidecar: string): Promise<void> {
-    const { text, flaw = "", count = 1, settings } = version;
+    const { text, flaw = "", count = 1, latencyMs = 100, settings } = version;
     const progressive = `progressive {\n${settings}\nwebhook "${this.receiverUrl}/events" {}\n}`;
     const JobHCL = `job "${name}" {
       group "main" {
@@ -239,7 +241,7 @@ export class ProgressiveRegion {
           restart { attempts = 0 }
           config {
             command = "${process.execPath}"
-            args    = ["${SERVICE}", "${text}", "${flaw}"]
+            args    = ["${SERVICE}", "${text}", "${flaw}", "${latencyMs}"]
           }
         }
       }

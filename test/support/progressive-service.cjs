@@ -2,9 +2,8 @@
 // A service that answers with the name of its version. A version may be slow, give errors, or crash under requests.
 const { createServer } = require("node:http");
 
-const [version, flaw] = process.argv.slice(2);
-// The latency is high so that the delays of a busy machine are small in comparison.
-const LATENCY_MS = flaw === "slow" ? 200 : 100;
+const [version, flaw, latencyMs] = process.argv.slice(2);
+const LATENCY_MS = Number(latencyMs) * (flaw === "slow" ? 2 : 1);
 let requests = 0;
 let copies = 0;
 

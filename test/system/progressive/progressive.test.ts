@@ -5,6 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { component, Load, type MeshProvider, ProgressiveRegion, until } from "#test/support";
 
 const TIMES = 'interval = "4s"\nwarm_up = "0s"';
+/** A busy machine delays both versions. A version remains twice as slow only if its own latency is far above that delay. */
+const latencyOf = (service: string): number => (service.startsWith("slow") ? 800 : 100);
 const flaws = [
   { flaw: "errors", perSecond: 200, reason: /\d+ of \d+ failed: at least/ },
   { flaw: "slow", perSecond: 50, reason: /slower: median/ },
@@ -19,7 +21,7 @@ describe.skipIf(!component("envoy") || !component("consul"))("progressive deploy
 
   async function startServices(provider: MeshProvider): Promise<void> {
     const names = ["same", ...flaws.map(({ flaw }) => flaw)].map((name) => `${name}-${provider}`);
-    for (const name of names) await region.submit(name, provider, { text: "v0" });
+    for (const name of names) await region.submit(name, provider, { text: "v0", latencyMs: latencyOf(name) });
     for (const [at, port] of (await region.startCaller(provider, names)).entries()) ports.set(names[at] ?? "", port);
     await Promise.all(names.map((name) => region.ended(name, 0)));
     for (const name of names) await until(`${name} answers`, async () => (await ask(name)) === "v0");
@@ -69,15 +71,17 @@ describe.skipIf(!component("envoy") || !component("consul"))("progressive deploy
   async function rollBack(provider: MeshProvider, { flaw, perSecond, reason }: (typeof flaws)[number]): Promise<void> {
     const name = `${flaw}-${provider}`;
     await withLoad(name, perSecond, async () => {
-      await region.submit(name, provider, { text: "v1", flaw, settings: `${TIMES}\nsteps = [50, 100]` });
+      const settings = `${TIMES}\nsteps = [50, 100]`;
+      await region.submit(name, provider, { text: "v1", flaw, latencyMs: latencyOf(name), settings });
       const { StatusDescription } = await region.ended(name, 1);
       expect(StatusDescription).toMatch(reason);
       expect(StatusDescription).toMatch(/rolling back to job version 0$/);
     });
-    const after = await withLoad(name, 0, (load) => load.burst(32));
+    const after = await withLoad(name, 0, (load) => load.burst(32, 32));
     expect([...after.answers]).toEqual([["v0", 32]]);
     expect(eventsOf(name).flatMap(({ Event, Percent }) => (Event === "weights" ? Percent : []))).toEqual([50, 0]);
-    expect(eventsOf(name).filter(({ Event }) => Event === "check").length).toBeLessThanOrEqual(3);
+    const checks = eventsOf(name).filter(({ Event }) => Event === "check");
+    expect(checks.length, JSON.stringify(checks)).toBeLessThanOrEqual(3);
     expect((await region.ended(name, 2)).Status).toBe("successful");
     expect((await region.running(name)).map(({ JobVersion }) => JobVersion)).toEqual([2]);
   }
