@@ -63,14 +63,14 @@ export function isPrivate(folder: string): boolean {
   return (stats.mode & 0o022) === 0 && stats.uid === (process.geteuid?.() ?? stats.uid);
 }
 
-/**
- * The files of one run: the pipes `base.out` and `base.err`, and `base.json`, `base.shell`, `base.pid` and `base.exit`.
- */
+/** The files of one run. Their names are `base` with a suffix. */
 export interface RunPlaces {
   readonly base: string;
   readonly stdout: string;
   readonly stderr: string;
   readonly record: string;
+  /** The record as it was when the shell had started. It is used if `record` is damaged. */
+  readonly copy: string;
   readonly shell: string;
   readonly pid: string;
   readonly exit: string;
@@ -83,6 +83,7 @@ export function runPlaces(runs: string, runId: string): RunPlaces {
     stdout: `${base}.out`,
     stderr: `${base}.err`,
     record: `${base}.json`,
+    copy: `${base}.copy`,
     shell: `${base}.shell`,
     pid: `${base}.pid`,
     exit: `${base}.exit`,

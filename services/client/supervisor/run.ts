@@ -123,11 +123,10 @@ export class Run {
    */
   static recover(runs: string, runId: string, watcher: RunWatcher, mover: Mover | undefined): Result<Run> {
     const places = runPlaces(runs, runId);
-    const read = readChecked(places.record, RECORD_VERSIONS);
-    if (!read.ok)
-      return read.failure.code === "corrupt" ? ok(new Run(places, lostRecord(runId), watcher, mover)) : read;
+    const read = readRecord(places, runId);
+    if (!read.ok) return read;
     if (read.value === undefined) return err("not_found", `no record of run ${runId}`);
-    const run = new Run(places, read.value.body as RunRecord, watcher, mover);
+    const run = new Run(places, read.value, watcher, mover);
     // After a reboot, the shell's file proves nothing, because a power failure may have emptied it.
     if (run.#record.boot !== bootId()) return ok(run);
     if (readNumber(places.shell) === undefined) {
@@ -162,8 +161,8 @@ export class Run {
 
   /** Removes all files of the run. */
   forget(): void {
-    const { stdout, stderr, record, shell, pid, exit } = this.#places;
-    for (const path of [stdout, stderr, shell, pid, exit, record]) rmSync(path, { force: true });
+    const { stdout, stderr, record, copy, shell, pid, exit } = this.#places;
+    for (const path of [stdout, stderr, shell, pid, exit, copy, record]) rmSync(path, { force: true });
   }
 
   /**
@@ -211,7 +210,8 @@ export class Run {
     if (typeof pid !== "number") return err("io", explainSpawn(request.cwd, pid), { cause: pid });
     this.#awaitsShell = true;
     this.#record = { ...this.#record, shell: identify(pid) ?? null };
-    appendChecked(this.#places.record, RECORD_VERSIONS.current, this.#record);
+    for (const path of [this.#places.record, this.#places.copy])
+      appendChecked(path, RECORD_VERSIONS.current, this.#record);
     const reported = await this.#awaitPid();
     return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
@@ -361,7 +361,16 @@ function explainSpawn(cwd: string, failure: Error): string {
   return existsSync(cwd) ? `cannot start a shell in ${cwd}: ${failure.message}` : `the folder ${cwd} does not exist`;
 }
 
-/** Replaces a damaged record. Only a power failure damages one, so the run belongs to an earlier boot. */
+/** Reads the record of a run, or its copy if the record is damaged. */
+function readRecord(places: RunPlaces, runId: string): Result<RunRecord | undefined> {
+  const read = readChecked(places.record, RECORD_VERSIONS);
+  if (read.ok) return ok(read.value?.body as RunRecord | undefined);
+  if (read.failure.code !== "corrupt") return read;
+  const copy = readChecked(places.copy, RECORD_VERSIONS);
+  return ok(copy.ok && copy.value ? (copy.value.body as RunRecord) : lostRecord(runId));
+}
+
+/** Replaces a record whose copy is lost too. That points to a power failure, so the run belongs to an earlier boot. */
 function lostRecord(runId: string): RunRecord {
   return { runId, boot: "earlier", shell: null, stdout: null, stderr: null, sentSignals: [] };
 }

@@ -384,6 +384,22 @@ test("logs are rotated, and the oldest file is deleted", async () => {
   expect(files.map((name) => log(name).length)).toEqual([1048576, 1048576, 1048576]);
 });
 
+test("the next supervisor takes over a run whose record is damaged", async () => {
+  const go = join(directory, "go");
+  await start("damaged", `until [ -e ${go} ]; do sleep 0.05; done; echo still read; exit 7`);
+  const before = await listed();
+  writeFileSync(join(directory, "supervisor", "runs", "damaged.json"), "half a fi");
+  const supervisor = link.end();
+  await eventually("the supervisor is gone", () => supervisor === undefined || !isSame(supervisor));
+  link = newLink();
+  await link.attach("damaged", { exited: (exit) => void exits.set("damaged", exit) });
+  const after = await listed();
+  writeFileSync(go, "");
+  expect(after).toEqual(before);
+  expect(await exitOf("damaged")).toEqual({ code: 7, signal: 0 });
+  expect(log("damaged.stdout.0")).toBe("still read\n");
+});
+
 test("a missing working directory is reported at the start", async () => {
   const started = await link.start({ ...request("nowhere", "true"), cwd: join(directory, "none") }, { exited() {} });
   expect(started).toMatchObject({
