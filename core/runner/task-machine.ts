@@ -186,6 +186,11 @@ export class TaskMachine {
     this.#spec = spec;
   }
 
+  /** Sets the number of the next run, so that a task whose progress was lost finds its process again. */
+  continueWith(run: number): void {
+    this.#run = run - 1;
+  }
+
   /** Returns the steps with which a restarted agent continues this task. */
   resume(nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
@@ -196,9 +201,7 @@ export class TaskMachine {
     return this.#effects;
   }
 
-  /**
-   * Returns the remaining restart delay. It is never more than the whole delay, even if the wall clock was set back.
-   */
+  /** Returns the remaining restart delay. It never exceeds the whole delay, even if the wall clock was set back. */
   #restDelayMs(nowMs: number): number {
     const wholeMs = this.#restartDueMs - (this.#state.lastRestartMs ?? 0);
     return Math.min(wholeMs, this.#restartDueMs - nowMs);

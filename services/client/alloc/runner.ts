@@ -304,9 +304,12 @@ export class AllocRunner {
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
     const open = [...this.#machine.tasks].filter((machine) => !machine.isDead);
-    // Run 1 is claimed even before it starts. A task whose state was lost begins again with run 1, and finds its old
-    // process once its hooks have run.
-    return open.map((machine) => this.#task(machine.spec.name).runId(Math.max(1, machine.run)));
+    return open.map((machine) => this.#task(machine.spec.name).claimedRun);
+  }
+
+  /** Call this before `begin` if the progress was lost. Each task then continues with its latest run in `runIds`. */
+  adopt(runIds: readonly string[]): void {
+    for (const task of this.#tasks.values()) task.adopt(runIds);
   }
 
   async signal(task: string, signal: string): Promise<Result<void>> {

@@ -88,6 +88,22 @@ export class TaskRunner implements TaskControl {
     return runIdOf(this.#allocId, this.name, run);
   }
 
+  /**
+   * The run that may have a process. The next run is claimed before it starts, because a task whose progress was lost
+   * finds its old process only after its hooks have run.
+   */
+  get claimedRun(): string {
+    const { run, phase, hasProcess } = this.#machine;
+    return this.runId(hasProcess || phase === "starting" ? run : run + 1);
+  }
+
+  /** Makes the task continue with the latest of its runs among `runIds`, if there is one. */
+  adopt(runIds: readonly string[]): void {
+    const prefix = runPrefixOf(this.#allocId, this.name);
+    const runs = runIds.filter((id) => id.startsWith(prefix)).map((id) => Number(id.slice(prefix.length)));
+    this.#machine.continueWith(Math.max(1, ...runs.filter(Number.isSafeInteger)));
+  }
+
   running(): Promise<string | undefined> {
     return new Promise((resolve) => {
       this.#waitingForRun.push(resolve);
@@ -349,5 +365,9 @@ function lostMessage(names: readonly string[]): string {
  * characters that are not allowed in an id.
  */
 export function runIdOf(allocId: string, task: string, run: number): string {
-  return `${allocId}-${createHash("sha256").update(task).digest("hex").slice(0, 8)}-${run}`;
+  return `${runPrefixOf(allocId, task)}${run}`;
+}
+
+function runPrefixOf(allocId: string, task: string): string {
+  return `${allocId}-${createHash("sha256").update(task).digest("hex").slice(0, 8)}-`;
 }

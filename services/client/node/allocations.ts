@@ -101,6 +101,7 @@ export class Allocations {
     if (!stored.ok) return stored;
     const fresh: AllocRunner[] = [];
     const ended: string[] = [];
+    let leftRuns: readonly string[] | undefined;
     for (const { allocation, progress } of stored.value) {
       if (progress === undefined && hasEnded(allocation.clientStatus)) {
         ended.push(allocation.id);
@@ -111,6 +112,7 @@ export class Allocations {
       if (!created.ok && created.failure.code === "io") return created;
       if (!created.ok) continue;
       const runner = created.value;
+      if (progress === undefined) runner.adopt((leftRuns ??= this.#leftRuns()));
       // A finished allocation is reported again, because the last agent may have died between recording and reporting
       // its end.
       if (runner.isDone) this.#changed(runner.report);
@@ -123,6 +125,10 @@ export class Allocations {
     // while they are being undone.
     this.#applied = this.#removeAbandoned(ended);
     return ok(undefined);
+  }
+
+  #leftRuns(): readonly string[] {
+    return [...new Set([...this.#options.environment.drivers.values()].flatMap((driver) => driver.leftRuns?.() ?? []))];
   }
 
   /**

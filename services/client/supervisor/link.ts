@@ -92,7 +92,13 @@ export class SupervisorLink {
 
   /** Whether there are any runs. This does not start a supervisor. */
   get hasRuns(): boolean {
-    return existsSync(this.#places.runs) && readdirSync(this.#places.runs).some((name) => name.endsWith(".json"));
+    return this.runIds.length > 0;
+  }
+
+  /** The ids of all runs, according to their files. */
+  get runIds(): readonly string[] {
+    const names = existsSync(this.#places.runs) ? readdirSync(this.#places.runs) : [];
+    return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {

@@ -337,17 +337,21 @@ test("a process that belongs to no allocation is terminated", async () => {
   await eventually("the process has ended", () => identify(pid) === undefined);
 });
 
-test("a task is found again even if its state file is damaged", async () => {
+test.each([1, 2])("run %i of a task is found again even if its state file is damaged", async (run) => {
   const allocation = place("service", [shellTask("main", "echo $$; exec sleep 900")]);
+  const pids = () => file(allocation, "alloc/logs/main.stdout.0").split("\n").slice(0, -1).map(Number);
   await reached(allocation, "running");
-  const pid = await eventually("pid", () => Number(file(allocation, "alloc/logs/main.stdout.0")));
+  await eventually("the first pid", () => pids().length === 1);
+  if (run === 2) client.commands.restart(allocation.id, "main", false);
+  const before = await eventually("the last pid", () => pids().length === run && pids());
   await leaveRunning();
   const progress = join(config.stateDirectory, "allocs", `${allocation.id}.progress.json`);
   writeFileSync(progress, "half a fi");
   servers.updates.clear();
   client = await open();
   await reached(allocation, "running");
-  expect([identify(pid)?.pid, file(allocation, "alloc/logs/main.stdout.0")]).toEqual([pid, `${pid}\n`]);
+  expect(client.allocations.get(allocation.id)?.liveTasks()[0]?.runId.at(-1)).toBe(String(run));
+  expect([identify(before.at(-1)!)?.pid, pids()]).toEqual([before.at(-1), before]);
   expect(existsSync(`${progress}.unreadable`)).toBe(true);
 });
 

@@ -102,6 +102,8 @@ export interface Driver {
    * clean them up.
    */
   forgetOthers(claimed: ReadonlySet<string>): Promise<void>;
+  /** Lists the runs that earlier agents have not released. A task whose progress was lost continues with its latest. */
+  leftRuns?(): readonly string[];
   usage(runId: string): Promise<Result<TaskUsage>>;
   /** Runs a command inside a task, until it exits or `signal` aborts. A driver without this cannot run commands. */
   exec?(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>>;

@@ -91,6 +91,10 @@ export abstract class SupervisedDriver implements Driver {
     return this.context.supervisor.discardOthers(claimed);
   }
 
+  leftRuns(): readonly string[] {
+    return this.context.supervisor.runIds;
+  }
+
   usage(runId: string): Promise<Result<TaskUsage>> {
     const run = this.#runs.get(runId);
     if (run === undefined) return Promise.resolve(err("not_found", `no run ${runId}`));
