@@ -37,7 +37,7 @@ import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
 import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
-import type { Lease, NodeCredentials, ServerLink } from "#client/link";
+import type { NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
 import type { Outages } from "#client/outages";
 
@@ -154,7 +154,7 @@ export class ClientNode {
     });
     this.commands = this.#createCommands();
     this.#presence = new Presence({
-      link,
+      link: this.#region.observing(link),
       credentials: this.#credentials,
       node: () => this.#node,
       clock,
@@ -164,7 +164,7 @@ export class ClientNode {
       signal,
       onReached: () => this.#contact.reached(),
       silenceLimitMs: () => this.#contact.limitMs,
-      onRegistered: (lease) => this.#registered(lease),
+      onRegistered: () => this.#registered(),
     });
     this.#region.onChange = () => {
       this.#node = withForgotten(this.#node, this.#region.forgottenCount);
@@ -422,8 +422,7 @@ export class ClientNode {
     });
   }
 
-  #registered(lease: Lease): void {
-    this.#region.met(lease);
+  #registered(): void {
     this.#watch ??= this.#options.link.watchAllocations(this.#credentials, (batch) => {
       const applied = this.allocations.apply(batch);
       void applied.then(() => {

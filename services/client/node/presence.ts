@@ -15,7 +15,7 @@ const FIRST_RETRY_MS = 250;
 const TTL_MIN_MS = 100;
 
 export interface PresenceOptions {
-  readonly link: ServerLink;
+  readonly link: Pick<ServerLink, "register" | "heartbeat">;
   readonly credentials: NodeCredentials;
   readonly node: () => Node;
   readonly clock: Clock;

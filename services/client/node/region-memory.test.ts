@@ -2,9 +2,10 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished, test, expect } from "vitest";
-import type { AllocationBatch } from "#client/link";
-import { orThrow } from "#core/base";
+import type { AllocationBatch, Lease } from "#client/link";
+import { err, ok, orThrow, type Result } from "#core/base";
 import { MemoryLogger } from "#test/clients";
+import { sampleNode } from "#test/support";
 import { RegionMemory } from "./region-memory.ts";
 
 const first = { regionId: "first", index: 10, restoreIndex: 0 };
@@ -49,4 +50,27 @@ test.each([
   ["does not report a restore index", { restoreIndex: undefined }, { restoreIndex: undefined }],
 ])("an unknown node keeps its allocations if the region %s", (_, before, after) => {
   expect(endedAfter(before, after)).toEqual([]);
+});
+
+const known = ok({ heartbeatTtlMs: 1000, known: true });
+
+test.each([
+  ["keeps its tasks if it was unknown and then killed", ok({ heartbeatTtlMs: 1000, known: false }), true, []],
+  ["keeps its tasks if it was killed before the answer", undefined, true, []],
+  ["keeps its tasks if the answer was lost", err("unavailable", "away"), false, []],
+  ["ends unlisted tasks if it was known", known, true, ["a"]],
+])("after a restore, a node %s", async (_, answer: Result<Lease> | undefined, isKilled, ended) => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-region-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const open = (): RegionMemory => orThrow(RegionMemory.open(folder, new MemoryLogger()));
+  let memory = open();
+  const register = (call: () => Promise<Result<Lease>>) =>
+    memory.observing({ register: call, heartbeat: call }).register(sampleNode(1), new AbortController().signal);
+  memory.ended(new Set(), [], first, 0);
+  if (answer) await register(() => Promise.resolve(answer));
+  else void register(() => new Promise(() => {}));
+  if (isKilled) memory = open();
+  await register(() => Promise.resolve(known));
+  expect(memory.ended(new Set(), ["a"], { ...first, index: 30, restoreIndex: 25 }, 20)).toEqual(ended);
+  expect(open().ended(new Set(), ["b"], { ...first, index: 50, restoreIndex: 45 }, 40)).toEqual(["b"]);
 });

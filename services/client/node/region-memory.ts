@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
-import type { AllocationBatch, Lease } from "#client/link";
+import type { AllocationBatch, Lease, ServerLink } from "#client/link";
 import { readOrSetAside, writeChecked } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
@@ -11,6 +11,8 @@ interface Stored {
   /** The index of the region's latest restore, according to the last complete list of allocations. */
   readonly restoreIndex?: number | undefined;
   readonly forgotten: readonly string[];
+  readonly isNodeUnknown?: boolean;
+  readonly isAnswerMissing?: boolean;
 }
 
 /** Describes the state of the region at the time when it sent a complete list of allocations. */
@@ -27,7 +29,10 @@ export class RegionMemory {
   #regionId: string;
   #restoreIndex: number | undefined;
   /** True if the servers that answered last did not know this node. */
-  #isNodeUnknown = false;
+  #isNodeUnknown: boolean;
+  /** True if a registration since the last list got no answer, which might have said that the node was unknown. */
+  #isAnswerMissing: boolean;
+  #isRegistering = false;
   /** True if the last attempt to write the file failed. The next list from the region leads to another attempt. */
   #isUnsaved = false;
   onChange: () => void = () => {};
@@ -38,6 +43,8 @@ export class RegionMemory {
     this.#regionId = stored.regionId;
     this.#restoreIndex = stored.restoreIndex;
     this.#forgotten = new Set(stored.forgotten);
+    this.#isNodeUnknown = stored.isNodeUnknown ?? false;
+    this.#isAnswerMissing = stored.isAnswerMissing ?? false;
   }
 
   static open(stateDirectory: string, logger: Logger): Result<RegionMemory> {
@@ -56,9 +63,29 @@ export class RegionMemory {
     return this.#forgotten.has(allocId);
   }
 
+  /**
+   * Returns a link whose registrations are recorded on disk. Only the first registration can tell that the servers did
+   * not know this node, and the agent may be killed before their list arrives.
+   */
+  observing(link: Pick<ServerLink, "register" | "heartbeat">): Pick<ServerLink, "register" | "heartbeat"> {
+    return {
+      heartbeat: (heartbeat, signal) => link.heartbeat(heartbeat, signal),
+      register: async (node, signal) => {
+        this.#isRegistering = true;
+        if (!this.#isAnswerMissing) this.#save();
+        const lease = await link.register(node, signal);
+        this.#isRegistering = false;
+        if (!lease.ok) this.#isAnswerMissing = true;
+        else if (!signal.aborted) this.met(lease.value);
+        return lease;
+      },
+    };
+  }
+
   /** Records whether the servers knew this node when it registered. */
   met({ known }: Lease): void {
     if (known === false) this.#isNodeUnknown = true;
+    this.#save();
   }
 
   /**
@@ -76,19 +103,27 @@ export class RegionMemory {
     const { regionId, restoreIndex } = state;
     const unlisted = here.filter((id) => !listed.has(id) && !this.#forgotten.has(id));
     const found = [...this.#forgotten].filter((id) => listed.has(id));
-    const isOther = this.#regionId !== "" && regionId !== this.#regionId;
-    const lost = isOther || (this.#isNodeUnknown && !this.#mayHaveRemovedNode(state, seenIndex)) ? unlisted : [];
+    const lost = this.#hasLostState(listed, state, seenIndex) ? unlisted : [];
+    const wasInDoubt = this.#isNodeUnknown || this.#isAnswerMissing;
     this.#isNodeUnknown = false;
+    this.#isAnswerMissing = false;
     for (const id of found) this.#forgotten.delete(id);
     for (const id of lost) this.#forgotten.add(id);
     const isNewId = regionId !== "" && regionId !== this.#regionId;
     if (isNewId) this.#regionId = regionId;
     const isNewRestore = restoreIndex !== this.#restoreIndex;
     this.#restoreIndex = restoreIndex;
-    if (isNewId || isNewRestore || this.#isUnsaved || found.length + lost.length > 0) this.#save();
+    if (isNewId || isNewRestore || wasInDoubt || this.#isUnsaved || found.length + lost.length > 0) this.#save();
     if (lost.length > 0) this.#logLoss();
     if (found.length + lost.length > 0) this.onChange();
     return lost.length > 0 ? [] : unlisted;
+  }
+
+  #hasLostState(listed: ReadonlySet<string>, state: ListedState, seenIndex: number): boolean {
+    if (this.#regionId !== "" && state.regionId !== this.#regionId) return true;
+    if (this.#isNodeUnknown) return !this.#mayHaveRemovedNode(state, seenIndex);
+    // Without the answer, an empty list after a restore is the only sign that the snapshot did not contain this node.
+    return this.#isAnswerMissing && listed.size === 0 && state.restoreIndex !== this.#restoreIndex;
   }
 
   /**
@@ -114,6 +149,8 @@ export class RegionMemory {
       regionId: this.#regionId,
       restoreIndex: this.#restoreIndex,
       forgotten: [...this.#forgotten],
+      isNodeUnknown: this.#isNodeUnknown,
+      isAnswerMissing: this.#isAnswerMissing || this.#isRegistering,
     };
     const written = writeChecked(this.#path, VERSIONS.current, stored);
     if (!written.ok && !this.#isUnsaved)
