@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -32,6 +32,15 @@ test("a damaged identity file is set aside and replaced by its copy", () => {
   expect(logger.lines).toEqual([expect.stringContaining("node.json is not a state file") as string]);
   expect(existsSync(join(folder, "node.json.unreadable"))).toBe(true);
   expect(load()).toBe(before);
+});
+
+test("a damaged identity file is replaced by its copy even if nothing can be written", () => {
+  const before = load();
+  writeFileSync(join(folder, "node.json"), "half a fi");
+  symlinkSync(join(folder, "nowhere", "file"), join(folder, "node.copy.json.new"));
+  expect(load()).toBe(before);
+  expect(load()).toBe(before);
+  expect(existsSync(join(folder, "node.copy.json"))).toBe(true);
 });
 
 test("the machine becomes a new node if no copy is readable, or if somebody removes the identity file", () => {

@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { isUuid, type Logger, ok, type Random, type Result, Secret, uuidFrom } from "#core/base";
 import { readOrSetAside, writeChecked } from "#client/state";
@@ -33,8 +33,11 @@ export function loadIdentity(stateDirectory: string, random: Random, logger: Log
     const read = readOrSetAside(join(stateDirectory, name), VERSIONS, logger);
     if (!read.ok) return read;
     const identity = identityOf(read.value as Stored | undefined);
-    const isWhole = name === FILE && existsSync(join(stateDirectory, COPY));
-    if (identity) return isWhole ? ok(identity) : saved(stateDirectory, identity);
+    if (identity === undefined) continue;
+    // Renaming works on a full disk too. If the new copy cannot be written, the next start tries again.
+    if (name === COPY) renameSync(join(stateDirectory, COPY), path);
+    if (!existsSync(join(stateDirectory, COPY))) saveIdentity(stateDirectory, identity);
+    return ok(identity);
   }
   if (!isNew) logger.log("error", `the identity in ${path} is lost: this machine registers as a new node`);
   const made = { id: uuidFrom(random), secretId: new Secret(uuidFrom(random)), dynamicMeta: {} };
