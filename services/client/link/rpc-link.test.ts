@@ -1,7 +1,7 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { ok, Prng } from "#core/base";
-import { CallUp, NodeDown, NodeUp, OpenRequest } from "#core/rpc";
+import { AllocationPush, CallUp, NodeDown, NodeUp, OpenRequest, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { Presence } from "#client/node";
@@ -87,5 +87,23 @@ test("a namespace that holds all answers of a node is told so, and other namespa
     "too_many",
     "answered",
   ]);
+  link.close();
+});
+
+test("the log says so if a list of allocations cannot be read", async () => {
+  const [control, logger] = [streamTo(true), new MemoryLogger()];
+  const link = new RpcLink({
+    servers: ["a:1"],
+    region: "global",
+    connect: (address) => ({ address, control: () => control, data: () => control, close: () => {} }),
+    requests: () => undefined,
+    timers: new ManualTime(),
+    random: new Prng(1),
+    logger,
+  });
+  await link.register(sampleNode(1), new AbortController().signal);
+  const allocations = empty(AllocationPush, { changed: [empty(PushedAllocation, { id: sampleNode(1).id })] });
+  control.emit("data", encodeBinary(NodeDown, empty(NodeDown, { allocations })));
+  expect(logger.lines).toEqual([expect.stringContaining("its list of allocations cannot be read: allocation")]);
   link.close();
 });

@@ -105,7 +105,8 @@ export class RpcLink implements ServerLink {
   setServers(addresses: readonly string[]): void {
     const inUse = this.#connections?.address;
     this.#servers = new Servers(addresses, this.#options.random);
-    if (inUse !== undefined && !this.#servers.prefer(inUse)) this.#stream?.close();
+    if (inUse !== undefined && !this.#servers.prefer(inUse))
+      this.#stream?.close("it was removed from the list of servers");
   }
 
   /** The reason why no server can be reached, or undefined if one can. */
@@ -209,7 +210,7 @@ export class RpcLink implements ServerLink {
     if (down.open) return void this.#fulfil(down.open);
     if (!down.allocations) return;
     const batch = this.#reader.read(down.allocations);
-    if (!batch.ok) return this.#stream?.close();
+    if (!batch.ok) return this.#stream?.close(`its list of allocations cannot be read: ${batch.failure.message}`);
     if (batch.value) this.#watch?.onBatch(batch.value);
   }
 

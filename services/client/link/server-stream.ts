@@ -66,8 +66,8 @@ export class ServerStream {
     });
   }
 
-  close(): void {
-    this.#end("the client is stopping");
+  close(reason = "the client is stopping"): void {
+    this.#end(reason);
   }
 
   #write(up: Partial<NodeUp>): void {
