@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { existsSync, lstatSync, mkdirSync, rmSync } from "node:fs";
+import { accessSync, constants, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -356,9 +356,16 @@ export class Run {
   }
 }
 
-/** Explains a failed spawn. The system reports a missing working directory as if the shell did not exist. */
+/** Explains a failed spawn. The system reports a problem with the working directory as one with the shell. */
 function explainSpawn(cwd: string, failure: Error): string {
-  return existsSync(cwd) ? `cannot start a shell in ${cwd}: ${failure.message}` : `the folder ${cwd} does not exist`;
+  try {
+    accessSync(`${cwd}/.`, constants.X_OK);
+    return `cannot start a shell in ${cwd}: ${failure.message}`;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT") return `the folder ${cwd} does not exist`;
+    return `the agent cannot enter ${cwd} (${code}); set the task's work_dir to a folder that the agent's user may enter`;
+  }
 }
 
 /** Reads the record of a run, or its copy if the record is damaged. */

@@ -400,6 +400,11 @@ test("the next supervisor takes over a run whose record is damaged", async () =>
   expect(log("damaged.stdout.0")).toBe("still read\n");
 });
 
+test("a working directory that cannot be entered is reported with the name of its setting", async () => {
+  const started = await link.start({ ...request("barred", "true"), cwd: SUPERVISOR }, { exited() {} });
+  expect(started).toMatchObject({ failure: { message: expect.stringContaining("work_dir") as string } });
+});
+
 test("a missing working directory is reported at the start", async () => {
   const started = await link.start({ ...request("nowhere", "true"), cwd: join(directory, "none") }, { exited() {} });
   expect(started).toMatchObject({
