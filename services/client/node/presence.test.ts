@@ -97,8 +97,11 @@ test("the log says when the servers can be reached again", async () => {
   expect(logger.lines).toEqual([
     "warn test: registration failed: away {}",
     "warn test: registration failed: away {}",
-    "info test: the node is registered again",
+    "info test: the node is registered",
   ]);
+  answers = [err("unavailable", "away")];
+  await time.pass(60_000);
+  expect(logger.lines.at(-1)).toBe("info test: the node is registered again");
 });
 
 test("a node tries again at once when the server answers another request", async () => {

@@ -133,9 +133,10 @@ export class Presence {
     const wanted = this.#wanted;
     const lease = await this.#options.link.register(this.#options.node(), this.#options.signal);
     if (!lease.ok || this.#options.signal.aborted) return lease;
+    const message = this.#ttlMs === undefined ? "the node is registered" : "the node is registered again";
     this.#note(lease.value);
     this.#isRegistered = wanted === this.#wanted;
-    if (this.#failures > 0) this.#options.logger.log("info", "the node is registered again");
+    if (this.#failures > 0) this.#options.logger.log("info", message);
     this.#options.onRegistered(lease.value);
     return lease;
   }
