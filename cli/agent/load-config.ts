@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { type AgentSettings, type ConfigFile, inertKeys, mergeFiles, readConfigFile } from "#core/config";
 import { hasErrors, renderDiagnostic } from "#core/hcl";
@@ -42,7 +42,10 @@ function filesAt(path: string): Result<string[]> {
     const names = readdirSync(path).filter((name) => /\.(hcl|json)$/.test(name) && !name.startsWith("."));
     return ok(names.sort().map((name) => join(path, name)));
   } catch (error) {
-    return err("not_found", `configuration ${path}: ${failureOf(error).message}`, { field: "-config" });
+    const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+    const message = `configuration ${path}: ${isMissing ? "no such file or directory" : failureOf(error).message}`;
+    const hint = `-config needs a readable file, or a folder of .hcl and .json files; this path means ${resolve(path)}`;
+    return err("not_found", message, { field: "-config", hint });
   }
 }
 
