@@ -56,7 +56,7 @@ test("says how to enable a driver that no node has", async () => {
   const metric = empty(AllocMetric, { nodesEvaluated: 1, constraintFiltered: { "missing drivers": 1 } });
   const { context, written } = contextOf([ok([])], { failedTgAllocs: { web: metric } });
   expect(await monitorEvaluation(context, "e", false)).toBe(2);
-  expect(written.join("")).toContain('plugin "raw_exec"');
+  expect(written.join("")).toMatch(/ exec needs an agent that runs as root.*plugin "raw_exec"/);
 });
 
 test("reports an existing allocation as modified rather than created, and ignores its earlier restarts", async () => {

@@ -26,7 +26,7 @@ const SETTLE_MS_MAX = 90_000;
 const NO_NODE_HINT =
   "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows the datacenter and pool of each node";
 const NO_DRIVER_HINT =
-  '`drover node status -verbose NODE` says why a driver does not work there; raw_exec needs the block `plugin "raw_exec"` in the configuration of the agent';
+  '`drover node status -verbose NODE` says why a driver does not work there; for example, exec needs an agent that runs as root, and raw_exec needs the block `plugin "raw_exec"` in its configuration';
 
 /** The state of an allocation when the monitor last looked at it. */
 interface Seen {
