@@ -265,6 +265,7 @@ function applyReport(applying: Applying, node: number, report: AllocationReport)
   const slot = allocations.slotOf(report.id);
   if (slot === undefined || allocations.columns.node.get(slot) !== node) return;
   const before = allocations.clientAt(slot);
+  if (isOutdated(before, report)) return;
   if (report.details.length <= RECORD_BYTES_MAX) allocations.setPart("details", slot, report.details);
   const isHealthy = healthOf(store, slot, report);
   if (isHealthy !== null) setHealth(applying, slot, isHealthy);
@@ -279,6 +280,14 @@ function applyReport(applying: Applying, node: number, report: AllocationReport)
   if (report.services) registerServices(applying, slot, report.services);
   applying.countHealth(slot, 1);
   noteStatus(applying, slot, before);
+}
+
+/**
+ * Whether a report would revive a finished allocation, whose resources may already belong to another. Nodes never
+ * restart such an allocation, so the report is late or comes from a node that has lost its state.
+ */
+function isOutdated(before: ClientStatus, { clientStatus }: AllocationReport): boolean {
+  return (before === "complete" || before === "failed") && (clientStatus === "pending" || clientStatus === "running");
 }
 
 /**
