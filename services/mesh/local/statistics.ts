@@ -2,6 +2,9 @@ import type { Result } from "#core/base";
 import type { Bin, VersionReading } from "#core/canary";
 import type { EnvoyAdmin } from "#integrations/envoy-admin";
 
+/** Envoy has 90 bins for each power of ten, so only another program can send more than this. */
+const BINS_MAX = 2_000;
+
 export interface Statistics {
   readonly stats: readonly {
     readonly name?: string;
@@ -50,9 +53,12 @@ export function versionReading({ stats }: Statistics, ownName: (name: string) =>
   };
 }
 
+/** A job chooses the program that answers. Its bins are used long after the request, so only numbers are kept. */
 function binsOf(histograms: readonly StatsHistogram[]): Bin[] {
   const counts = new Map<number, Bin>();
-  for (const { lower_bound: lower, width, count } of histograms.flatMap(({ totals }) => totals))
+  for (const { lower_bound: lower, width, count } of histograms.flatMap(({ totals }) => totals)) {
+    if (![lower, width, count].every(Number.isFinite) || (counts.size >= BINS_MAX && !counts.has(lower))) continue;
     counts.set(lower, [lower, width, (counts.get(lower)?.[2] ?? 0) + count]);
+  }
   return [...counts.values()].toSorted((left, right) => left[0] - right[0]);
 }
