@@ -57,14 +57,15 @@ export async function probePrometheus(source: PrometheusSource, context: ProbeCo
 
 interface QueryAnswer {
   readonly status?: string;
-  readonly error?: string;
+  readonly error?: unknown;
   readonly data?: { readonly resultType?: string; readonly result?: unknown };
 }
 
 /** Returns the values of a scalar or an instant vector, or a message that says what is wrong. */
 function samplesIn(text: string): number[] | string {
   const parsed = parse(text);
-  if (parsed?.status !== "success") return shown(parsed?.error ?? "the answer does not come from Prometheus");
+  if (parsed?.status !== "success")
+    return typeof parsed?.error === "string" ? shown(parsed.error) : "the answer does not come from Prometheus";
   const { resultType, result } = parsed.data ?? {};
   if (resultType === "scalar") return [sampleOf(result)];
   if (resultType !== "vector" || !Array.isArray(result)) return "the query gives neither a vector nor a scalar";
@@ -85,7 +86,8 @@ function parse(text: string): QueryAnswer | undefined {
  * a number becomes NaN.
  */
 function sampleOf(pair: unknown): number {
-  const text = Array.isArray(pair) ? String(pair[1]) : "NaN";
+  const value: unknown = Array.isArray(pair) ? pair[1] : undefined;
+  const text = typeof value === "string" || typeof value === "number" ? String(value) : "NaN";
   if (/^[+-]?Inf$/.test(text)) return text.startsWith("-") ? -Infinity : Infinity;
   return text === "" ? Number.NaN : Number(text);
 }

@@ -24,6 +24,8 @@ const answers: Readonly<Record<string, string>> = {
   matrix: '{"status":"success","data":{"resultType":"matrix","result":[]}}',
   wrong: '{"status":"error","errorType":"bad_data","error":"parse error\\u001b[2J: no"}',
   page: "<html>",
+  gateway: '{"error":{"code":401,"message":"no credentials"}}',
+  object: '{"status":"success","data":{"resultType":"scalar","result":[1,{"toString":1}]}}',
 };
 
 beforeAll(async () => {
@@ -103,6 +105,13 @@ test("a Prometheus query is checked against its limits, and is inconclusive with
     "inconclusive: Prometheus: the answer is larger than 1048576 bytes",
   ]);
 });
+
+test.each(["gateway", "object"])(
+  "the answer %s, which has an object in place of a text, is inconclusive",
+  async (text) => {
+    expect((await query(text, { above: 0 })).verdict).toBe("inconclusive");
+  },
+);
 
 function command(args: readonly string[], over: Partial<ProbeContext> = {}): Promise<CheckOutcome> {
   return probeCommand({ kind: "command", args }, context(over));
