@@ -34,13 +34,14 @@ function fromFile(path: string): Result<string> {
 
 /**
  * Returns all headers of a request. Plain headers are treated as secrets too, in case a user has put a secret in one.
+ * A secret header replaces a plain one in any spelling, because the two values would otherwise be joined.
  */
 export function resolveHeaders({ headers, secretHeaders }: Headers, env: Env): Result<ReadonlyMap<string, Secret>> {
-  const all = new Map(Object.entries(headers).map(([name, value]) => [name, new Secret(value)]));
+  const all = new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), new Secret(value)]));
   for (const [name, reference] of Object.entries(secretHeaders)) {
     const secret = resolveSecret(reference, env);
     if (!secret.ok) return err(secret.failure.code, `header ${name}: ${secret.failure.message}`);
-    all.set(name, secret.value);
+    all.set(name.toLowerCase(), secret.value);
   }
   return ok(all);
 }
