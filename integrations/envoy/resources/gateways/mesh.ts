@@ -11,6 +11,7 @@ import { catalogueCluster } from "./common.ts";
 const NAME = "mesh_gateway";
 /** One cluster carries all connections to a datacenter, so Envoy's default of 1,024 is too low. */
 const CONNECTIONS_MAX = 32_768;
+const PORT_MAX = 65_535;
 
 /**
  * Returns all resources of a mesh gateway. The gateway does not decrypt connections. It chooses their destination by
@@ -19,12 +20,22 @@ const CONNECTIONS_MAX = 32_768;
 export function meshGatewayResources(snapshot: MeshGatewaySnapshot): Resource[] {
   const { trustDomain, datacenter, services, remotes } = snapshot;
   const here = services.flatMap(({ namespace, name, subset, rows }) =>
-    clusterFor(serviceSni(trustDomain, datacenter, name, subset, namespace), rows, false),
+    clusterFor(serviceSni(trustDomain, datacenter, name, subset, namespace), usable(rows), false),
   );
   const elsewhere = [...remotes].flatMap(([remote, rows]) =>
     clusterFor(datacenterSni(trustDomain, remote), withIpAddress(rows, true), true),
   );
   return unique([...here, ...elsewhere, named("listener", listenerOf(snapshot))]);
+}
+
+/**
+ * Leaves out the instances with an address or port that a job has made up. Envoy would refuse them, and with them the
+ * endpoints of all other services in the same update.
+ */
+function usable(rows: readonly HealthRow[]): readonly HealthRow[] {
+  const kept = withIpAddress(rows, false).filter(({ Service: service }) => service.Port <= PORT_MAX);
+  // Assignments are cached by their lists.
+  return kept.length === rows.length ? rows : kept;
 }
 
 /** Envoy converts the server name of a connection to lower case before it looks for the cluster. */
