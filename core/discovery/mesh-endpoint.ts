@@ -1,4 +1,4 @@
-import { trialMeta } from "#core/mesh";
+import { isTrialKey, trialMeta } from "#core/mesh";
 import { type Allocation, connectRoleOf, type MeshEndpoint, type Service } from "#core/model";
 
 interface EndpointFrom {
@@ -31,7 +31,8 @@ export function meshEndpointOf(
     port: own.port,
     tags: tags.length > 0 ? tags.map((tag) => resolve(tag, undefined)) : own.tags,
     meta: {
-      ...Object.fromEntries(meta),
+      // Callers follow every deployment that these marks name, at the cost of their own namespace.
+      ...Object.fromEntries(meta.filter(([key]) => !isTrialKey(key))),
       drover_job: allocation.jobId,
       drover_job_version: String(from.job?.version ?? 0),
       drover_canary: String(isCanary),

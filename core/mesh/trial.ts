@@ -23,3 +23,8 @@ export function trialMeta({ deploymentId, trial }: OnTrial, service: string): Re
 export function isHiddenByTrial(meta: Readonly<Record<string, string>> | null): boolean {
   return meta?.[TRIAL_ROLE_KEY] === "canary" || meta?.[TRIAL_ROLE_KEY] === "baseline";
 }
+
+/** Whether a key of the metadata is one of the marks. */
+export function isTrialKey(key: string): boolean {
+  return key === TRIAL_DEPLOYMENT_KEY || key === TRIAL_ROLE_KEY;
+}
