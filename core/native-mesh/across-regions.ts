@@ -28,11 +28,15 @@ type Named = Pick<MeshSubject, "topic" | "namespace" | "name" | "detail">;
 const EXPORTS_MAX = 2_500;
 /** The maximum length of a list of addresses. It must fit into a log entry of the region that copies it. */
 const ADDRESSES_MAX = 1_024;
-const SHARED_TOPICS: readonly MeshTopic[] = ["authority", "gateways", "endpoints", "health"];
+const REGION_TOPICS: readonly MeshTopic[] = ["authority", "gateways"];
+const SERVICE_TOPICS: readonly MeshTopic[] = ["endpoints", "health"];
 
 /** Whether a subject is one that regions give to each other. */
 export function isSharedSubject({ topic, namespace, name, detail }: Named): boolean {
-  return SHARED_TOPICS.includes(topic) && [namespace, name, detail].every((part) => /^[\w-]{0,128}$/.test(part));
+  const parts = [namespace, name, detail];
+  // The content of these topics does not depend on a name, so each name would only add another copy of it.
+  if (REGION_TOPICS.includes(topic)) return parts.every((part) => part === "");
+  return SERVICE_TOPICS.includes(topic) && namespace !== "" && parts.every((part) => /^[\w-]{0,128}$/.test(part));
 }
 
 export function trustedRegions({ mesh }: Store): Watched<TrustedRegion[]> {

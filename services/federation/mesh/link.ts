@@ -68,8 +68,9 @@ export class Link {
     this.#timer?.cancel();
   }
 
+  /** There is always room for the roots and the gateways, which belong to no namespace, because all calls need them. */
   #isFull(namespace: string): boolean {
-    if (this.#wanted.size < NAMESPACE_SUBJECTS_MAX || namespace === "") return this.#wanted.size >= SUBJECTS_MAX;
+    if (this.#wanted.size < NAMESPACE_SUBJECTS_MAX || namespace === "") return false;
     const own = [...this.#wanted.values()].filter(({ subject }) => subject.namespace === namespace);
     return this.#wanted.size >= SUBJECTS_MAX || own.length >= NAMESPACE_SUBJECTS_MAX;
   }

@@ -208,6 +208,17 @@ test("a namespace can have only a part of the copies", () => {
   expect([accepted.length, follow("greedy", "s0"), follow("modest", "api")]).toEqual([1024, true, true]);
 });
 
+test("the roots and gateways of a region are copied only once, and always find room", () => {
+  using both = new TwoRegions();
+  const follow = (subject: Partial<MeshSubject>) =>
+    both.eu.exchange?.follow(empty(MeshSubject, { region: "us", ...subject })).ok;
+  expect(follow({ topic: "gateways", name: "a" })).toBe(false);
+  expect(follow({ topic: "authority", namespace: "default" })).toBe(false);
+  for (let at = 0; at < 4096; at++) follow({ topic: "health", namespace: `n${at}`, name: "api" });
+  expect(follow({ topic: "health", namespace: "late", name: "api" })).toBe(false);
+  expect(follow({ topic: "gateways" })).toBe(true);
+});
+
 test("a rotated root works in a region that has not heard of it, and a revoked one is dropped there", async () => {
   using both = new TwoRegions();
   const api = both.us.watch(sampleSidecar("api"));
