@@ -15,7 +15,7 @@ import {
   type InferFields,
   type Struct,
 } from "#core/schema";
-import { ProgressiveState } from "./progressive-state.ts";
+import { hasPassedSteps, ProgressiveState } from "./progressive-state.ts";
 import { deploymentStatuses } from "./words.ts";
 
 const deploymentStateFields = {
@@ -89,8 +89,10 @@ export function progressiveStatesOf({ taskGroups }: Pick<Deployment, "taskGroups
   return Object.values(taskGroups ?? {}).flatMap(({ progressive }) => progressive ?? []);
 }
 
+/** Whether only an approval can move the deployment on. That is not so while another group is still in a step. */
 export function awaitsApproval(deployment: Deployment): boolean {
-  return deployment.status === "running" && progressiveStatesOf(deployment).some(({ phase }) => phase === "waiting");
+  const open = progressiveStatesOf(deployment).filter((state) => !hasPassedSteps(state));
+  return deployment.status === "running" && open.length > 0 && open.every(({ phase }) => phase === "waiting");
 }
 
 /** Returns the status description of a running deployment that moves traffic, or undefined if it moves none. */

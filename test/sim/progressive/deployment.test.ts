@@ -1,5 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { type Deployment, type DeploymentStatus, Namespace, type Progressive } from "#core/model";
+import {
+  awaitsApproval,
+  type Deployment,
+  type DeploymentState,
+  type DeploymentStatus,
+  Namespace,
+  type Progressive,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { ManualTime } from "#test/clients";
 import { RolloutWorld } from "#test/support";
@@ -198,6 +205,21 @@ describe("a progressive deployment", () => {
     expect(rollout.callers.canaryPercent).toBe(0);
     expect(await rollout.finish()).toBe("Deployment was aborted - rolling back to job version 0");
     expect(rollout.state?.steps?.[0]?.verdict).toBe("skipped");
+  });
+
+  test("awaits an approval only when no other group is in a step", async () => {
+    const rollout = new Rollout({ gates: [50] });
+    await rollout.reach("measuring");
+    const measuring = rollout.deployment.taskGroups?.["web"] as DeploymentState;
+    await rollout.reach("waiting");
+    const waiting = rollout.deployment.taskGroups?.["web"] as DeploymentState;
+    const passed = {
+      ...waiting,
+      progressive: waiting.progressive && { ...waiting.progressive, phase: "passed" as const },
+    };
+    const awaitsBeside = (other: DeploymentState): boolean =>
+      awaitsApproval({ ...rollout.deployment, taskGroups: { waiting, other } });
+    expect([measuring, waiting, passed].map(awaitsBeside)).toEqual([false, true, true]);
   });
 
   test("fails when a canary does, but replaces a baseline instance that is lost", async () => {
