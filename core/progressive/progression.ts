@@ -54,6 +54,8 @@ export class Progression {
   readonly plan: CanaryPlan;
   readonly #group: TaskGroup;
   readonly #canary: Canary;
+  /** The command that opens a gate. */
+  readonly #approval: string;
   /** A new leader does not judge the callers until all of them have had the time to report. */
   readonly #listeningUntilMs: number;
   #state: ProgressiveState;
@@ -74,7 +76,8 @@ export class Progression {
     this.#stageSinceMs = nowMs;
     this.#listeningUntilMs = checkpoint === "" ? 0 : nowMs + 3 * reportPauseMs(callers);
     const known = checkpoint === "" ? {} : (JSON.parse(checkpoint) as Partial<CanaryState>);
-    const options = { applyMs: this.plan.maxHoldMs, approval: `drover deployment approve ${shortId(deployment.id)}` };
+    this.#approval = `drover deployment approve ${shortId(deployment.id)}`;
+    const options = { applyMs: this.plan.maxHoldMs, approval: this.#approval };
     this.#canary = new Canary({ ...startState(this.plan, nowMs), ...known }, options);
     this.take({ type: "begin" }, nowMs);
   }
@@ -245,12 +248,16 @@ export class Progression {
   #describe({ count, behind }: CallersView, stored: DeploymentState): void {
     const { desiredCanaries, desiredBaselines } = this.#sizes(stored);
     const { service } = this.plan;
+    const { gate = 0, pausedSinceMs } = this.#canary.state;
     const messages: Partial<Record<ProgressivePhase, string>> = {
       preparing: `waiting for healthy instances: ${desiredCanaries} of the new version, ${desiredBaselines} of the baseline`,
       shifting:
         count === 0
           ? `no proxy calls ${service}; callers of other namespaces count only if caller_namespaces lists them`
           : `waiting for ${behind[0] ?? "the callers"} to acknowledge the shares`,
+      ...(pausedSinceMs === undefined && {
+        waiting: `waiting: for approval before ${this.plan.steps[gate]} %: ${this.#approval}`,
+      }),
       passed: "every step has passed; the old version stays until all groups and regions are ready",
       admitting: "the canaries become visible to all callers",
       retiring: "the canaries are promoted, and the old instances stop",

@@ -222,6 +222,14 @@ describe("a progressive deployment", () => {
     expect([measuring, waiting, passed].map(awaitsBeside)).toEqual([false, true, true]);
   });
 
+  test("keeps saying how to open a gate while it judges the current share", async () => {
+    const rollout = new Rollout({ gates: [50] });
+    await rollout.reach("waiting");
+    rollout.callers.perSecond = 0;
+    await rollout.pass(90);
+    expect(rollout.state?.message).toMatch(/^waiting: for approval before 50 %: drover deployment approve \w{8}$/);
+  });
+
   test("fails when a canary does, but replaces a baseline instance that is lost", async () => {
     const lost = new Rollout();
     await lost.reach("measuring");
