@@ -63,7 +63,14 @@ export class ProgressiveDriver {
     if (followed.waiting > WAITING_MAX)
       return err("unavailable", "too many commands wait for this deployment", { hint: "try again" });
     return this.#enqueue(followed, async () => {
-      const named = this.#runsOf(id, followed).filter(([name]) => groups.length === 0 || groups.includes(name));
+      const runs = this.#runsOf(id, followed);
+      const known = runs.map(([name]) => name);
+      const unknown = groups.find((name) => !known.includes(name));
+      if (unknown !== undefined && known.length > 0)
+        return err("bad_request", `can't ${command}: no group ${JSON.stringify(unknown)} moves traffic in steps`, {
+          hint: `these groups do: ${known.join(", ")}`,
+        });
+      const named = runs.filter(([name]) => groups.length === 0 || groups.includes(name));
       const outcomes = named.map(([, run]) => run.progression.obey(command, this.#ports.clock.nowMs()));
       return outcomes.some((each) => each.ok)
         ? this.#turn(id, followed)

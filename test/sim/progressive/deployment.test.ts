@@ -230,6 +230,15 @@ describe("a progressive deployment", () => {
     expect(rollout.state?.message).toMatch(/^waiting: for approval before 50 %: drover deployment approve \w{8}$/);
   });
 
+  test("refuses a command that names an unknown group, and lists the groups", async () => {
+    const rollout = new Rollout({ gates: [50] });
+    await rollout.reach("waiting");
+    expect(await rollout.callers.driver.obey(rollout.id, "approve", ["web", "wbe"])).toMatchObject({
+      failure: { message: `can't approve: no group "wbe" moves traffic in steps`, hint: "these groups do: web" },
+    });
+    expect(rollout.state?.phase).toBe("waiting");
+  });
+
   test("fails when a canary does, but replaces a baseline instance that is lost", async () => {
     const lost = new Rollout();
     await lost.reach("measuring");
