@@ -24,7 +24,7 @@ import {
   trialSizesAt,
 } from "#core/model";
 import { Callers, type CallersView, reportPauseMs } from "./callers.ts";
-import { messageOf, stepsAfter, withSamples } from "./record.ts";
+import { messageOf, stepsAfter, withFailure, withSamples } from "./record.ts";
 
 /** After the promotion, the split stays at most this long while callers still see old instances. */
 const RETIRING_MS = 30_000;
@@ -90,7 +90,11 @@ export class Progression {
       // New shares are announced by `#publish`, because they may have to wait for instances.
       if (effect.type !== "notice" || effect.notice.kind === "weights") continue;
       this.#notices.push(effect.notice);
-      const steps = stepsAfter(this.#state.steps ?? [], effect.notice, phase === "waiting");
+      const before = this.#state.steps ?? [];
+      const steps =
+        event.type === "checked" && effect.notice.kind === "withdrawing"
+          ? withFailure(before, effect.notice)
+          : stepsAfter(before, effect.notice, phase === "waiting");
       this.#state = { ...this.#state, steps, message: messageOf(effect.notice) };
     }
   }

@@ -18,6 +18,11 @@ export function stepsAfter(
   return changed(steps, step, { verdict, reason, canary: shown(canary), baseline: shown(stable) });
 }
 
+/** Records a failure that the requests of the callers do not show. */
+export function withFailure(steps: readonly ProgressiveStep[], { step, text }: Notice): readonly ProgressiveStep[] {
+  return changed(steps, step, { verdict: "fail", reason: text });
+}
+
 export function withSamples(
   steps: readonly ProgressiveStep[],
   step: number,

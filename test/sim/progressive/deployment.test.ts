@@ -6,7 +6,12 @@ import {
   type DeploymentStatus,
   Namespace,
   type Progressive,
+  ProgressiveCheck,
+  ProgressiveQuery,
+  type ProgressiveState,
+  type TaskGroup,
 } from "#core/model";
+import { Progression } from "#core/progressive";
 import { empty } from "#core/schema";
 import { ManualTime } from "#test/clients";
 import { RolloutWorld } from "#test/support";
@@ -237,6 +242,30 @@ describe("a progressive deployment", () => {
       failure: { message: `can't approve: no group "wbe" moves traffic in steps`, hint: "these groups do: web" },
     });
     expect(rollout.state?.phase).toBe("waiting");
+  });
+
+  test("records a further check that ends the rollout as the verdict of its step", async () => {
+    const rollout = new Rollout();
+    await rollout.reach("measuring");
+    const { deployment, state, time, world } = rollout;
+    const group = world.store.job("default", "api")?.taskGroups?.[0] as TaskGroup;
+    const stored = deployment.taskGroups?.["web"] as DeploymentState;
+    const prometheus = empty(ProgressiveQuery, { address: "http://prometheus", query: "failures", below: 1 });
+    const checks = [empty(ProgressiveCheck, { name: "orders", prometheus })];
+    const block = { ...(group.update?.progressive as Progressive), checks };
+    const progression = new Progression(deployment, group, block, state as ProgressiveState, time.nowMs());
+    rollout.callers.tamper = (report) => void progression.callers.add("front.web", report, time.nowMs());
+    for (let left = 20; left > 0; left--) {
+      rollout.callers.report();
+      await time.pass(1000);
+      progression.turn({ deployment, stored, unreachable: () => [], pauseMs: 1000, nowMs: time.nowMs() });
+      for (const run of progression.takeEffects().checks)
+        progression.take({ ...run, type: "checked", outcome: { verdict: "fail", reason: "too many" } }, time.nowMs());
+    }
+    expect(progression.update(stored, 0, time.nowMs())?.progressive.steps?.[0]).toMatchObject({
+      verdict: "fail",
+      reason: "the check orders: too many",
+    });
   });
 
   test("fails when a canary does, but replaces a baseline instance that is lost", async () => {
