@@ -43,3 +43,7 @@ test("the address of Prometheus must match exactly", () => {
   const addresses = ["/", "/federate", "/?", "#"].map((rest) => `http://prometheus:9090${rest}`);
   expect(addresses.map(isAllowed)).toEqual([true, false, false, false]);
 });
+
+test("the hint of a refusal has only characters that an HTTP header can carry", () => {
+  expect(hook("https://other.example")).toMatchObject({ failure: { hint: expect.stringMatching(/^[ -~]+$/) } });
+});

@@ -73,7 +73,7 @@ export class Destinations {
     // The path of a webhook may be a secret, so only its origin is shown.
     const what = use === "webhook" ? "webhook" : `${use} check`;
     return err("bad_request", `the servers do not allow this ${what} to reach ${wanted?.origin ?? "its address"}`, {
-      hint: `ask an operator to add it to the servers' configuration: mesh { endpoint "NAME" { url = "…", uses = ["${use}"] } }`,
+      hint: `ask an operator to add it to the servers' configuration: mesh { endpoint "NAME" { url = "URL", uses = ["${use}"] } }`,
     });
   }
 }
