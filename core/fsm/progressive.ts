@@ -35,6 +35,9 @@ function update(applying: Applying, command: ProgressiveUpdate): Result<Outcome>
   }
   putDeployment(applying, next);
   if (begins === "admitting") setTrials(applying, state, { service: progressive.service, role: "admitted" });
+  // Callers that do not follow the split would otherwise keep using a version that has failed.
+  if (begins === "withdrawing" && ["admitting", "stranded"].includes(before.progressive.phase))
+    setTrials(applying, state, { service: progressive.service, role: "canary" });
   if (isResized) putEvaluation(applying, evaluation);
   return ok({});
 }

@@ -282,6 +282,14 @@ describe("a progressive deployment", () => {
     expect(await crashing.finish()).toContain("a canary has failed or is unhealthy");
   });
 
+  test("hides admitted canaries again when it takes their traffic away", async () => {
+    const rollout = new Rollout();
+    rollout.callers.tamper = (report) => ({ ...report, hiddenCanaries: 1 });
+    await rollout.reach("admitting");
+    await rollout.callers.driver.obey(rollout.id, "abort", []);
+    expect([rollout.state?.phase, rollout.instances]).toEqual(["withdrawing", "4 canary, 4 v0"]);
+  });
+
   test("leaves neither a split nor a baseline behind when another version supersedes it", async () => {
     const rollout = new Rollout();
     await rollout.reach("measuring");
