@@ -10,7 +10,7 @@ const OTHER_GROUPS = "other callers";
 const NAMED_MAX = 3;
 const REFUSAL_LENGTH_MAX = 300;
 /** A proxy that has missed its reports for this long no longer counts as a caller, unless its node is unreachable. */
-const FORGET_MS = 30_000;
+export const FORGET_MS = 30_000;
 const LATE_MS = 5_000;
 
 /** Returns the pause between the reports of a proxy. It grows so that the leader gets about 500 a second at most. */

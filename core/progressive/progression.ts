@@ -23,7 +23,7 @@ import {
   type TaskGroup,
   trialSizesAt,
 } from "#core/model";
-import { Callers, type CallersView, reportPauseMs } from "./callers.ts";
+import { Callers, type CallersView, FORGET_MS, reportPauseMs } from "./callers.ts";
 import { messageOf, stepsAfter, withFailure, withSamples } from "./record.ts";
 
 /** After the promotion, the split stays at most this long while callers still see old instances. */
@@ -57,7 +57,7 @@ export class Progression {
   /** The command that opens a gate. */
   readonly #approval: string;
   /** A new leader does not judge the callers until all of them have had the time to report. */
-  readonly #listeningUntilMs: number;
+  #listeningUntilMs: number;
   #state: ProgressiveState;
   #written: ProgressiveState;
   #writtenAtMs = 0;
@@ -130,7 +130,7 @@ export class Progression {
     this.#followDeployment(deployment, stored, nowMs);
     const isShifting = this.#phase === "shifting" || this.#phase === "withdrawing";
     const view = this.callers.view(this.#state.canaryPercent, isShifting ? around.unreachable() : [], pauseMs, nowMs);
-    if (nowMs >= this.#listeningUntilMs) {
+    if (!this.#isListening(view, nowMs)) {
       this.#state = { ...this.#state, callers: view.count, acknowledged: view.count - view.behind.length };
       this.#observe(view, around);
     }
@@ -170,6 +170,14 @@ export class Progression {
     return ending.outcome === "aborted"
       ? "Deployment was aborted"
       : `Failed due to ${this.plan.service}: ${ending.reason}`;
+  }
+
+  /** The callers that the previous leader knew are awaited for as long as it would have remembered them. */
+  #isListening({ count }: CallersView, nowMs: number): boolean {
+    const isIncomplete = count < this.#state.callers;
+    if (nowMs < this.#listeningUntilMs + (isIncomplete ? FORGET_MS : 0)) return true;
+    this.#listeningUntilMs = -Infinity;
+    return false;
   }
 
   get #mayWithdraw(): boolean {

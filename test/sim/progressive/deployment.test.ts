@@ -290,6 +290,17 @@ describe("a progressive deployment", () => {
     expect([rollout.state?.phase, rollout.instances]).toEqual(["withdrawing", "4 canary, 4 v0"]);
   });
 
+  test("waits for the callers of the previous leader before it stops the old version", async () => {
+    const rollout = new Rollout();
+    rollout.callers.tamper = (report) => ({ ...report, hiddenCanaries: 1 });
+    await rollout.reach("admitting");
+    rollout.callers.tamper = () => undefined;
+    rollout.callers.lead();
+    await rollout.pass(15);
+    expect([rollout.state?.phase, rollout.instances]).toEqual(["admitting", "4 admitted, 4 v0"]);
+    expect(await rollout.finish()).toBe("Deployment completed successfully");
+  });
+
   test("leaves neither a split nor a baseline behind when another version supersedes it", async () => {
     const rollout = new Rollout();
     await rollout.reach("measuring");
