@@ -4,5 +4,5 @@
  * any server that becomes the leader can continue a rollout.
  */
 export { continuingEvaluations, deploymentEvaluation } from "./continuing.ts";
-export { failing } from "./next-step.ts";
-export { DeploymentWatcher } from "./watcher.ts";
+export { failing, nextStep } from "./next-step.ts";
+export { DeploymentWatcher, GRACE_MS } from "./watcher.ts";

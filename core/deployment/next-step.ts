@@ -18,6 +18,8 @@ export type Step =
   | { readonly kind: "wait"; readonly untilMs: number | undefined }
   | { readonly kind: "promote" }
   | { readonly kind: "succeed" }
+  /** The deployment has failed, but the traffic of its canaries must move back before it ends. */
+  | { readonly kind: "withdraw"; readonly reason: string }
   | { readonly kind: "fail"; readonly reason: string };
 
 /**
@@ -40,7 +42,7 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
     state,
     progress: progressOf(store, deployment, name, state),
   }));
-  if (hasHopelessGroup(store, deployment)) return { kind: "fail", reason: "Failed due to unhealthy allocations" };
+  if (hasHopelessGroup(store, deployment)) return endingFor(splits, "unhealthy allocations");
   if (groups.every(({ progress }) => progress === "complete")) return { kind: "succeed" };
   const canaries = groups.filter(({ state }) => isCanarying(state) && !state.progressive);
   const isReady = canaries.every(({ state, progress }) => state.autoPromote && progress === "awaits promotion");
@@ -50,7 +52,14 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
     .map(({ state }) => state.requireProgressByMs);
   if (deadlines.length === 0) return WAIT;
   const untilMs = Math.max(deadlinesFromMs, Math.min(...deadlines));
-  return untilMs <= nowMs ? { kind: "fail", reason: "Failed due to progress deadline" } : { kind: "wait", untilMs };
+  return untilMs <= nowMs ? endingFor(splits, "progress deadline") : { kind: "wait", untilMs };
+}
+
+function endingFor(splits: readonly ProgressiveState[], reason: string): Step {
+  const hasTraffic = splits.some(
+    ({ canaryPercent, phase }) => canaryPercent > 0 && phase !== "retiring" && phase !== "ended",
+  );
+  return hasTraffic ? { kind: "withdraw", reason } : { kind: "fail", reason: `Failed due to ${reason}` };
 }
 
 function progressOf(store: Store, deployment: Deployment, group: string, state: DeploymentState): Progress {

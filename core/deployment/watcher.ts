@@ -6,7 +6,7 @@ import { deploymentEvaluation } from "./continuing.ts";
 import { failing, nextStep, type Step } from "./next-step.ts";
 
 /** The time that nodes get to report to a new leader before a missed deadline can fail a deployment. */
-const GRACE_MS = 30_000;
+export const GRACE_MS = 30_000;
 const RETRY_MS = 1000;
 /** The tolerance before a deadline counts as too far in the future. The clocks of servers differ a little. */
 const AHEAD_MAX_MS = 60_000;
@@ -119,6 +119,8 @@ export class DeploymentWatcher {
       this.#misdated.delete(deployment.id);
     }
     const step = nextStep(store, deployment, nowMs, this.#graceEndMs);
+    // The driver of progressive deployments moves the traffic back, and then the next step is to fail.
+    if (step.kind === "withdraw") return undefined;
     if (step.kind !== "wait") return this.#commandOf(store, deployment, step, nowMs);
     if (step.untilMs !== undefined) this.#wakeAt(deployment.id, step.untilMs);
     return undefined;

@@ -1,6 +1,6 @@
 import { ok, type Result, uuidFrom } from "#core/base";
 import type { Notice } from "#core/canary";
-import { deploymentEvaluation } from "#core/deployment";
+import { deploymentEvaluation, GRACE_MS, nextStep } from "#core/deployment";
 import {
   type CallerReport,
   consulClusterOf,
@@ -14,6 +14,9 @@ import {
 import { mayCall, Progression } from "#core/progressive";
 import { groupOf } from "#core/store";
 import type { Helpers, ProgressivePorts } from "./ports.ts";
+
+/** A longer time between two turns means that the server was stalled, or that its clock was changed. */
+const TURN_GAP_MAX_MS = 10_000;
 
 /** The pauses that keep the work of all progressive deployments together within limits. */
 export interface Pacing {
@@ -33,6 +36,8 @@ export class GroupRun {
   readonly #namespaces: ReadonlySet<string>;
   #helpers: Promise<Helpers> | undefined;
   #hasToldEnd = false;
+  #turnedAtMs = -Infinity;
+  #deadlinesFromMs = 0;
 
   private constructor(ports: ProgressivePorts, deployment: Deployment, { group, block, service, state }: Parts) {
     this.#ports = ports;
@@ -79,6 +84,7 @@ export class GroupRun {
     const { deployment, stored } = found;
     for (const event of helpers?.endedChecks() ?? []) progression.take(event, nowMs);
     progression.callers.forgetGone(store, pauseMs, nowMs);
+    this.#withdrawIfFailed(deployment, nowMs);
     progression.turn({ deployment, stored, unreachable: () => this.#unreachable(), pauseMs, nowMs });
     const update = progression.update(stored, refreshMs, nowMs);
     const job = store.job(deployment.namespace, deployment.jobId);
@@ -101,6 +107,14 @@ export class GroupRun {
       this.#tell(helpers, { kind: "ended", step, canaryPercent, text: `aborted: ${deployment.statusDescription}` });
     }
     helpers?.close();
+  }
+
+  /** Follows the rules for all deployments, such as the progress deadline, with the same grace as their watcher. */
+  #withdrawIfFailed(deployment: Deployment, nowMs: number): void {
+    if (Math.abs(nowMs - this.#turnedAtMs) > TURN_GAP_MAX_MS) this.#deadlinesFromMs = nowMs + GRACE_MS;
+    this.#turnedAtMs = nowMs;
+    const step = nextStep(this.#ports.store, deployment, nowMs, this.#deadlinesFromMs);
+    if (step.kind === "withdraw") this.progression.withdraw("rolled-back", step.reason, nowMs);
   }
 
   #stored(): { readonly deployment: Deployment; readonly stored: DeploymentState } | undefined {

@@ -301,6 +301,20 @@ describe("a progressive deployment", () => {
     expect(await rollout.finish()).toBe("Deployment completed successfully");
   });
 
+  test("moves the traffic back before it fails at its progress deadline", async () => {
+    const rollout = new Rollout();
+    // The driver compares its clock with the deadlines that the world has set.
+    rollout.time.adjust(rollout.deployment.createTimeMs);
+    await rollout.reach("measuring");
+    rollout.world.fate = () => ({});
+    rollout.callers.tamper = (report) => ({ ...report, appliedPercent: 25 });
+    await rollout.reach("withdrawing");
+    await rollout.pass(10);
+    expect([rollout.deployment.status, rollout.history.at(-1)]).toEqual(["running", "0 %: 2 baseline, 2 canary, 4 v0"]);
+    rollout.callers.tamper = (report) => report;
+    expect(await rollout.finish()).toBe("Failed due to api: progress deadline - rolling back to job version 0");
+  });
+
   test("leaves neither a split nor a baseline behind when another version supersedes it", async () => {
     const rollout = new Rollout();
     await rollout.reach("measuring");
