@@ -8,6 +8,7 @@ import {
 } from "#core/model";
 import { reportPauseMs } from "#core/progressive";
 import type { ChangeSet } from "#core/store";
+import { Absentees } from "./absentees.ts";
 import { GroupRun, type Pacing } from "./group-run.ts";
 import type { ProgressiveCommand, ProgressivePorts } from "./ports.ts";
 
@@ -29,12 +30,14 @@ interface Followed {
 export class ProgressiveDriver {
   readonly #ports: ProgressivePorts;
   readonly #followed = new Map<string, Followed>();
+  readonly #absentees: Absentees;
   #pacing: Pacing = { pauseMs: reportPauseMs(0), refreshMs: REFRESH_MS };
   #timer: TimerHandle | undefined;
   #isStopped = false;
 
   constructor(ports: ProgressivePorts) {
     this.#ports = ports;
+    this.#absentees = new Absentees(ports);
     for (const id of ports.store.activeDeployments) this.#follow(id);
   }
 
@@ -91,6 +94,7 @@ export class ProgressiveDriver {
   }
 
   #tick(): void {
+    this.#absentees.forget();
     let proxies = 0;
     for (const [id, followed] of this.#followed) {
       for (const run of followed.runs.values()) proxies += run.progression.callers.size;
@@ -120,7 +124,7 @@ export class ProgressiveDriver {
   async #turn(id: string, followed: Followed): Promise<Result<number>> {
     let index = 0;
     for (const [name, run] of this.#runsOf(id, followed)) {
-      const written = await run.turn(this.#pacing);
+      const written = await run.turn(this.#pacing, this.#absentees);
       if (!written.ok) {
         // The decision is lost, so the next turn starts again from the stored state.
         followed.runs.delete(name);

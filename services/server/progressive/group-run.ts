@@ -13,6 +13,7 @@ import {
 } from "#core/model";
 import { mayCall, Progression } from "#core/progressive";
 import { groupOf } from "#core/store";
+import type { Absentees } from "./absentees.ts";
 import type { Helpers, ProgressivePorts } from "./ports.ts";
 
 /** A longer time between two turns means that the server was stalled, or that its clock was changed. */
@@ -76,7 +77,7 @@ export class GroupRun {
   }
 
   /** Takes one turn, and writes its result. Returns the index of the entry, or 0 if there was nothing to write. */
-  async turn({ pauseMs, refreshMs }: Pacing): Promise<Result<number>> {
+  async turn({ pauseMs, refreshMs }: Pacing, absentees: Absentees): Promise<Result<number>> {
     const { store, clock, random, propose } = this.#ports;
     const helpers = await this.#helpers;
     const [found, nowMs, { progression }] = [this.#stored(), clock.nowMs(), this];
@@ -85,7 +86,7 @@ export class GroupRun {
     for (const event of helpers?.endedChecks() ?? []) progression.take(event, nowMs);
     progression.callers.forgetGone(store, pauseMs, nowMs);
     this.#withdrawIfFailed(deployment, nowMs);
-    progression.turn({ deployment, stored, unreachable: () => this.#unreachable(), pauseMs, nowMs });
+    progression.turn({ deployment, stored, unreachable: () => this.#unreachable(absentees), pauseMs, nowMs });
     const update = progression.update(stored, refreshMs, nowMs);
     const job = store.job(deployment.namespace, deployment.jobId);
     const evaluation = update && job ? deploymentEvaluation(job, deployment.id, { id: uuidFrom(random), nowMs }) : null;
@@ -128,17 +129,8 @@ export class GroupRun {
   }
 
   /** The Envoys of a node whose agent is away keep sending requests by their old weights. */
-  #unreachable(): string[] {
-    const { store, isConnected } = this.#ports;
-    const { allocations, nodes } = store;
-    const away = [...nodes.values()].filter(({ id, status }) => status === "ready" && !isConnected(id));
-    const isCaller = (slot: number): boolean => {
-      const { job, group } = allocations.versionAt(slot);
-      return allocations.isLiveAt(slot) && this.#trusts(job.namespace) && mayCall(group, this.#service);
-    };
-    return away
-      .flatMap(({ id }) => allocations.ofNode(nodes.slotOf(id)).filter(isCaller))
-      .map((slot) => allocations.idAt(slot));
+  #unreachable(absentees: Absentees): string[] {
+    return absentees.ids(({ job, group }) => this.#trusts(job.namespace) && mayCall(group, this.#service));
   }
 
   #tell(helpers: Helpers | undefined, { kind, step, canaryPercent, text }: Notice): void {
