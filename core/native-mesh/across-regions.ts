@@ -103,10 +103,10 @@ export function exportedServices(store: Store): Watched<ExportedTarget[]> {
   const targets = [...store.services.all()]
     .filter(({ namespace, name }) => isInMesh(store, namespace, name))
     .map(({ namespace, name }) => ({ Namespace: namespace, Name: name, Subset: "" }));
-  return { value: fairPart(targets), watch: ["service_registrations", "mesh_entries"].map(watchKey.table) };
+  return { value: fairPart(targets), watch: [watchKey.meshRolesEverywhere, watchKey.table("mesh_entries")] };
 }
 
-/** The subsets are a subject of their own, so that their entries are not read again whenever an instance changes. */
+/** The subsets are a subject of their own, so that their entries are not read again whenever a service appears. */
 export function exportedSubsets({ mesh }: Store): Watched<ExportedTarget[]> {
   const resolvers = [...mesh.entries.values()].filter(({ kind }) => kind === "service-resolver");
   const targets = resolvers.flatMap(({ namespace, name, json }) => {

@@ -23,6 +23,7 @@ export const watchKey = {
   deploymentsOfJob: (namespace: string, jobId: string): WatchKey => rowKey("deployments/job", namespace, jobId),
   servicesOfJob: (namespace: string, jobId: string): WatchKey => rowKey("services/job", namespace, jobId),
   meshRoles: (namespace: string): WatchKey => rowKey("services/roles", namespace),
+  meshRolesEverywhere: "services/roles",
 } as const;
 
 /** Returns the name of the table whose changes wake the waiters of a key. */
@@ -171,7 +172,7 @@ function addRowKeys(keys: Set<WatchKey>, { table, id, namespace, jobId, changesM
   if (table === "evals") keys.add(watchKey.evaluationsOfJob(namespace, jobId ?? ""));
   if (table === "deployments") keys.add(watchKey.deploymentsOfJob(namespace, jobId ?? ""));
   if (table === "service_registrations") keys.add(watchKey.servicesOfJob(namespace, jobId ?? ""));
-  if (changesMeshRole) keys.add(watchKey.meshRoles(namespace ?? ""));
+  if (changesMeshRole) keys.add(watchKey.meshRoles(namespace ?? "")).add(watchKey.meshRolesEverywhere);
 }
 
 function addAllocationKeys(

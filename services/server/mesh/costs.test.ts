@@ -1,11 +1,14 @@
 /** These tests count reads instead of measuring time, so that they also pass on a busy machine. */
 import { expect, test, vi } from "vitest";
-import { Prng, uuidFrom } from "#core/base";
+import { orThrow, Prng, uuidFrom } from "#core/base";
+import type { Applied } from "#core/fsm";
 import { EphemeralDisk, type MeshSubject, type OfferedService, Resources } from "#core/model";
+import { readSubject } from "#core/native-mesh";
 import { checkPlan, planEntries } from "#core/pipeline";
 import { packReport } from "#core/rpc";
 import { schedule } from "#core/scheduler";
 import { empty } from "#core/schema";
+import { Watches } from "#core/store";
 import {
   NativeRegion,
   type RegionBook,
@@ -122,4 +125,24 @@ test("a wildcard follows the services that join and leave the mesh", async () =>
   expect(await destinationsAfter(() => region.run("old", { name: "db", connect: null }))).toEqual(["web"]);
   expect(await destinationsAfter(() => region.run("new", { name: "db" }))).toEqual(["db", "web"]);
   expect(await destinationsAfter(() => region.book.report("complete", region.book.slots("new")))).toEqual(["web"]);
+});
+
+test("the services of mesh gateways are listed again only when one joins or leaves the mesh", () => {
+  using region = new NativeRegion();
+  const { book } = region;
+  region.run("web", { name: "web" });
+  const subject = { topic: "exported-services", namespace: "", name: "", detail: "", region: "", version: "" } as const;
+  const { watch } = orThrow(readSubject(book.store, subject, "global"));
+  const wakes = (change: () => void): boolean => {
+    const watches = new Watches();
+    watches.park(watch, () => undefined);
+    const spy = vi.spyOn(book.machine, "apply");
+    change();
+    for (const { value } of spy.mock.results) watches.notify((value as Applied).changes, book.store);
+    spy.mockRestore();
+    return watches.size === 0;
+  };
+  expect(wakes(() => region.run("more", { name: "web" }))).toBe(false);
+  expect(wakes(() => region.run("db", { name: "db" }, "shop"))).toBe(true);
+  expect(wakes(() => book.report("complete", book.store.allocations.ofJob("shop", "db")))).toBe(true);
 });
