@@ -82,6 +82,11 @@ export class Progression {
     this.take({ type: "begin" }, nowMs);
   }
 
+  /** Waits longer for the first reports if the callers of all deployments together have lengthened the pause. */
+  awaitReports(pauseMs: number, nowMs: number): void {
+    this.#listeningUntilMs = Math.max(this.#listeningUntilMs, nowMs + 3 * pauseMs);
+  }
+
   /** Passes an event to the canary, such as the outcome of a further check. */
   take(event: CanaryEvent, nowMs: number): void {
     const { phase } = this.#canary.state;

@@ -31,6 +31,8 @@ export class ProgressiveDriver {
   readonly #ports: ProgressivePorts;
   readonly #followed = new Map<string, Followed>();
   readonly #absentees: Absentees;
+  /** The pause that the previous leader has asked of the nodes. */
+  readonly #inheritedPauseMs: number;
   #pacing: Pacing = { pauseMs: reportPauseMs(0), refreshMs: REFRESH_MS };
   #timer: TimerHandle | undefined;
   #isStopped = false;
@@ -39,6 +41,9 @@ export class ProgressiveDriver {
     this.#ports = ports;
     this.#absentees = new Absentees(ports);
     for (const id of ports.store.activeDeployments) this.#follow(id);
+    const deployments = [...this.#followed.keys()].flatMap((id) => this.#active(id) ?? []);
+    const states = deployments.flatMap((deployment) => progressiveStatesOf(deployment));
+    this.#inheritedPauseMs = reportPauseMs(states.reduce((sum, { callers }) => sum + callers, 0));
   }
 
   changed({ rows }: ChangeSet): void {
@@ -144,6 +149,8 @@ export class ProgressiveDriver {
       const run = runs.has(name) ? undefined : GroupRun.open(this.#ports, deployment, name);
       if (!run) continue;
       if (deploymentStateOf(deployment, name)?.progressive?.checkpoint === "") this.#refuseRival(run);
+      else
+        run.progression.awaitReports(Math.max(this.#inheritedPauseMs, this.#pacing.pauseMs), this.#ports.clock.nowMs());
       runs.set(name, run);
     }
     return [...runs];

@@ -48,3 +48,20 @@ test("all deployments share one search for the callers on absent nodes", async (
   await time.pass(500);
   expect([isConnected.mock.calls.length, walks.mock.calls.length]).toEqual([NODES, NODES]);
 });
+
+test("a new leader waits for the pause that the callers of all deployments have caused", async () => {
+  const { world, time, driver, lead, deployments, states } = await shifting(10);
+  driver.stop();
+  for (const { id, taskGroups } of deployments()) {
+    const { progressive, desiredCanaries, desiredBaselines } = taskGroups!["web"]!;
+    const rest = { deploymentId: id, group: "web", desiredCanaries, desiredBaselines, evaluation: null };
+    world.apply({ name: "progressiveUpdate", payload: { ...rest, progressive: { ...progressive!, callers: 500 } } });
+  }
+  lead();
+  const callersAfter = async (seconds: number): Promise<number | undefined> => {
+    for (let turn = 0; turn < 2 * seconds; turn++) await time.pass(500);
+    return states()[0]?.callers;
+  };
+  // With 5,000 proxies in all, each of them reports every 10 s.
+  expect([await callersAfter(10), await callersAfter(25)]).toEqual([500, 0]);
+});
