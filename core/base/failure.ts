@@ -86,6 +86,11 @@ export function failureOf(thrown: unknown): Failure {
   return failure("internal", String(thrown));
 }
 
+/** Returns the message of a failure and its hint, if it has one, as a single line. */
+export function messageWithHint({ message, hint }: Failure): string {
+  return [message, hint].filter(Boolean).join("; ");
+}
+
 type RetryClass = "never" | "later" | "elsewhere";
 
 /** Defines the HTTP status of each code, and whether trying again can help. */

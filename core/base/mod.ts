@@ -30,6 +30,7 @@ export {
   failure,
   failureCodes,
   failureOf,
+  messageWithHint,
   type Place,
   type Result,
   retryClass,

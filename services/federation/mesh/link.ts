@@ -1,4 +1,13 @@
-import { backoffMs, err, type Failure, ok, type Result, slicesWithin, type TimerHandle } from "#core/base";
+import {
+  backoffMs,
+  err,
+  type Failure,
+  messageWithHint,
+  ok,
+  type Result,
+  slicesWithin,
+  type TimerHandle,
+} from "#core/base";
 import { MeshCopy, type MeshSubject } from "#core/model";
 import { meshCopyKey } from "#core/store";
 import { encodeBinary } from "#core/wire";
@@ -176,9 +185,9 @@ function copiesIn(news: string, subjects: readonly MeshSubject[]): Result<MeshCo
  * Returns the empty copies that a failure calls for. A region that is away keeps its last known state, and only subjects
  * without a copy get one, so that proxies stop waiting. A region that refuses this one is no longer trusted either.
  */
-function standIns(subjects: readonly MeshSubject[], { code, message, hint }: Failure): MeshCopy[] {
-  const version = code === "denied" ? DENIED : UNANSWERED;
-  const reason = [message, hint].filter(Boolean).join("; ");
+function standIns(subjects: readonly MeshSubject[], failure: Failure): MeshCopy[] {
+  const version = failure.code === "denied" ? DENIED : UNANSWERED;
+  const reason = messageWithHint(failure);
   return subjects
     .filter((subject) => (version === DENIED ? subject.version !== DENIED : subject.version === ""))
     .map((subject) => ({

@@ -1,5 +1,13 @@
 import type { Socket } from "node:net";
-import { type Clock, type Failure, failureOf, type Logger, type Result, type Timers } from "#core/base";
+import {
+  type Clock,
+  type Failure,
+  failureOf,
+  type Logger,
+  messageWithHint,
+  type Result,
+  type Timers,
+} from "#core/base";
 import { metricsPlaceOf, type ProxyDefinition } from "#core/mesh";
 import {
   type AdmissionQueue,
@@ -96,7 +104,7 @@ export class WorkloadProxy implements Disposable {
     const [refused] = this.#refused();
     if (refused) return `Envoy refused the ${refused.kind} ${refused.name}: ${refused.reason}`;
     const failure = this.#mistake ?? this.#outage;
-    return failure && [failure.message, failure.hint].filter(Boolean).join("; ");
+    return failure && messageWithHint(failure);
   }
 
   accept(socket: Socket): void {

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { messageWithHint } from "#core/base";
 import type { MeshSubject } from "#core/model";
 import { isSharedSubject, NodeRights, readSubject, subjectKey, type SubjectName } from "#core/native-mesh";
 import { meshCopyKey, type WatchKey, watchKey } from "#core/store";
@@ -93,8 +94,7 @@ export class Subjects {
     if (followed.ok) return { version: subject.version, member: "", watch };
     // The roots of a region arrive when it joins, which is the moment to ask again.
     const joining = watchKey.row("mesh_copies", "authority");
-    const { message, hint } = followed.failure;
-    return contentWith(membersOf("[]", [message, hint].filter(Boolean).join("; ")), [...watch, joining]);
+    return contentWith(membersOf("[]", messageWithHint(followed.failure)), [...watch, joining]);
   }
 
   /** Returns undefined if the subject must be computed, and its namespace has no time left for that. */
