@@ -5,5 +5,5 @@
  */
 export { mayCall, reportPauseMs } from "./callers.ts";
 export { RequestMeter } from "./counts.ts";
-export { Progression } from "./progression.ts";
-export { type SplitFacts, trialDeploymentsOf, withSplit } from "./split-chain.ts";
+export { Progression, type ProgressiveCommand } from "./progression.ts";
+export { emptySplitFacts, type SplitFacts, trialDeploymentsOf, withSplit } from "./split-chain.ts";

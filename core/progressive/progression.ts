@@ -41,6 +41,8 @@ interface Surroundings {
   readonly nowMs: number;
 }
 
+export type ProgressiveCommand = "skip" | "approve" | "abort";
+
 type Update = Omit<Extract<Command, { name: "progressiveUpdate" }>["payload"], "deploymentId" | "evaluation">;
 type Stage = Extract<ProgressivePhase, "passed" | "admitting" | "retiring">;
 
@@ -110,7 +112,7 @@ export class Progression {
   }
 
   /** Says why a command is impossible now, or returns undefined if it is possible. */
-  #refusalOf(command: "skip" | "approve" | "abort"): string | undefined {
+  #refusalOf(command: ProgressiveCommand): string | undefined {
     const { phase } = this.#canary.state;
     if (command === "approve") return phase === "waiting" ? undefined : "no step waits for approval";
     if (command === "abort") return this.#mayWithdraw ? undefined : `it is too late in the phase ${this.#phase}`;
@@ -119,7 +121,7 @@ export class Progression {
     return ["shifting", "warming", "measuring"].includes(phase) ? undefined : "no step is left";
   }
 
-  obey(command: "skip" | "approve" | "abort", nowMs: number): Result<void> {
+  obey(command: ProgressiveCommand, nowMs: number): Result<void> {
     const refusal = this.#refusalOf(command);
     if (refusal !== undefined)
       return err("bad_request", `can't ${command}: ${refusal}`, { hint: "`drover deployment status` shows the steps" });

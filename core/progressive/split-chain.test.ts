@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type ChainNode, type HealthRow, TRIAL_CHECK } from "#core/mesh";
 import type { TrafficSplit } from "#core/native-mesh";
-import { type Routed, withSplit } from "./split-chain.ts";
+import { emptySplitFacts, type Routed, withSplit } from "./split-chain.ts";
 
 const idOf = (digit: number): string => `${digit}0000000-0000-4000-8000-000000000000`;
 const [OLD, BASELINE, CANARY, STARTING] = [1, 2, 3, 4];
@@ -46,9 +46,8 @@ function applied(rows: readonly HealthRow[], change: Partial<TrafficSplit> = {})
     },
     Targets: { api: target("api"), docs: target("docs") },
   };
-  const facts = { clusters: { canary: [], baseline: [] }, healthyCanaries: 0, hiddenCanaries: 0, healthyOthers: 0 };
   const routed = { chain, instances: new Map([["api", rows]]), mirror: undefined };
-  return withSplit(routed, { ...split, ...change }, "dc1", facts) as Routed;
+  return withSplit(routed, { ...split, ...change }, "dc1", emptySplitFacts()) as Routed;
 }
 
 /** Lists the weight of each subset and the instances in it that can get requests. */

@@ -36,6 +36,10 @@ export interface SplitFacts {
   healthyOthers: number;
 }
 
+export function emptySplitFacts(): SplitFacts {
+  return { clusters: { canary: [], baseline: [] }, healthyCanaries: 0, hiddenCanaries: 0, healthyOthers: 0 };
+}
+
 /** Returns the IDs of the deployments whose instances are among those of an upstream. */
 export function trialDeploymentsOf({ chain, instances }: Routed, datacenter: string): string[] {
   const local = Object.values(chain.Targets).filter((target) => target.Datacenter === datacenter);

@@ -1,6 +1,6 @@
 import { isHttp } from "#core/mesh";
 import type { TrafficSplit } from "#core/native-mesh";
-import { type SplitFacts, trialDeploymentsOf, withSplit } from "#core/progressive";
+import { emptySplitFacts, type SplitFacts, trialDeploymentsOf, withSplit } from "#core/progressive";
 import type { MeshSnapshot, Upstream } from "#integrations/envoy";
 
 /** A split that concerns a proxy. */
@@ -53,8 +53,7 @@ export function withSplits(
 }
 
 function unapplied(deploymentId: string, split: TrafficSplit): AppliedSplit {
-  const facts = { clusters: { canary: [], baseline: [] }, healthyCanaries: 0, hiddenCanaries: 0, healthyOthers: 0 };
-  return { deploymentId, split, facts, refusal: "" };
+  return { deploymentId, split, facts: emptySplitFacts(), refusal: "" };
 }
 
 function withUpstreams(snapshot: MeshSnapshot, change: (upstream: Upstream) => Upstream): MeshSnapshot {

@@ -6,11 +6,11 @@ import {
   isDeploymentActive,
   progressiveStatesOf,
 } from "#core/model";
-import { reportPauseMs } from "#core/progressive";
+import { type ProgressiveCommand, reportPauseMs } from "#core/progressive";
 import type { ChangeSet } from "#core/store";
 import { Absentees } from "./absentees.ts";
 import { GroupRun, type Pacing } from "./group-run.ts";
-import type { ProgressiveCommand, ProgressivePorts } from "./ports.ts";
+import type { ProgressivePorts } from "./ports.ts";
 
 const TURN_MS = 500;
 /** Figures that decide nothing are written this often for a deployment, and at most 20 times a second in all. */

@@ -4,8 +4,6 @@ import type { Command } from "#core/fsm";
 import type { Store } from "#core/store";
 import type { Destinations } from "./destinations.ts";
 
-export type ProgressiveCommand = "skip" | "approve" | "abort";
-
 /** Makes the requests of a plan's further checks and webhooks in the background. */
 export interface Helpers {
   startCheck(run: CheckRun): void;

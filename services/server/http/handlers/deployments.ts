@@ -3,6 +3,7 @@ import { DeploymentUpdateResponse, progressiveStatesOf } from "#core/model";
 import { bool, list, type Struct, struct, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { DeploymentUpdated } from "#server/jobs";
+import type { ProgressiveCommand } from "#server/progressive";
 import type { HttpPorts } from "../ports.ts";
 import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
@@ -45,7 +46,7 @@ function reply(updated: Result<DeploymentUpdated>): Reply {
 const fail: Handler = async (request, ports) => reply(await ports.deployments.fail(idOf(request)));
 
 /** Creates the handler of a command for the steps of a progressive deployment. */
-function steer(command: "skip" | "approve" | "abort"): Handler {
+function steer(command: ProgressiveCommand): Handler {
   return action(async (id, { groups }, ports) => {
     const deployment = ports.state.store().deployments.get(id);
     if (!deployment) return err("invalid", "deployment not found");
