@@ -82,7 +82,8 @@ export const ProgressiveState: Struct<ProgressiveState, DraftFields<typeof state
 
 /** Whether the new version has passed every step. */
 export function hasPassedSteps({ phase, failure }: ProgressiveState): boolean {
-  return failure === "" && ["passed", "admitting", "retiring", "ended"].includes(phase);
+  const afterLastStep: ProgressivePhase[] = ["passed", "admitting", "retiring", "ended"];
+  return failure === "" && afterLastStep.includes(phase);
 }
 
 const trialFields = {

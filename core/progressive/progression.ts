@@ -118,7 +118,7 @@ export class Progression {
     if (command === "abort") return this.#mayWithdraw ? undefined : `it is too late in the phase ${this.#phase}`;
     if (phase === "starting") return "the first step has not begun, because its instances are not healthy yet";
     if (phase === "waiting") return "the next step waits for approval";
-    return ["shifting", "warming", "measuring"].includes(phase) ? undefined : "no step is left";
+    return phase === "shifting" || phase === "warming" || phase === "measuring" ? undefined : "no step is left";
   }
 
   obey(command: ProgressiveCommand, nowMs: number): Result<void> {
