@@ -125,7 +125,10 @@ function putAuthority({ store, index }: Applying, authority: MeshAuthority): Res
   return ok({});
 }
 
-/** Only lists of instances give way at the limit, because all calls between regions need the other copies. */
+/**
+ * Stores and removes copies. At the size limit, only lists of instances are dropped, because all calls between regions
+ * need the other copies.
+ */
 function changeCopies({ store }: Applying, { put, remove }: InferFields<typeof copiesFields>): Result<Outcome> {
   const { copies } = store.mesh;
   for (const subject of remove ?? []) copies.delete(subject);

@@ -7,7 +7,7 @@ const updateFields = {
   progressive: ref(3, () => ProgressiveState),
   desiredCanaries: int(4),
   desiredBaselines: int(5),
-  /** It is written only if the scheduler has something to do. */
+  /** The evaluation is stored only if the numbers of instances change, or if the canaries are promoted. */
   evaluation: ref(6, () => Evaluation, { nullable: true }),
 };
 

@@ -17,7 +17,10 @@ import { putDeployment } from "./put-deployment.ts";
 
 export const progressiveRules = { progressiveUpdate: update };
 
-/** Stores the next state of a group. Its canaries are admitted or promoted in the entry that begins that phase. */
+/**
+ * Stores the next state of a group. If the phase `admitting` or `retiring` begins, the same log entry admits or
+ * promotes the canaries.
+ */
 function update(applying: Applying, command: ProgressiveUpdate): Result<Outcome> {
   const { deploymentId, group, progressive, desiredCanaries, desiredBaselines, evaluation } = command;
   const deployment = applying.store.deployments.get(deploymentId);

@@ -8,7 +8,7 @@ export function progressiveServiceOf({ services }: TaskGroup, named: string): Se
   return found.length === 1 ? found[0] : undefined;
 }
 
-/** The baseline gets as many requests as the canaries, as far as the canaries leave that many. */
+/** Returns the share of the baseline. It equals that of the canaries, or the rest of the traffic if that is less. */
 export function baselinePercentAt(canaryPercent: number): number {
   return Math.min(canaryPercent, Number((100 - canaryPercent).toFixed(2)));
 }

@@ -64,7 +64,7 @@ const stateFields = {
     ref.of(() => ProgressiveStep),
   ),
   canaryPercent: float(6),
-  /** The number of proxies that call the service, and of those that have acknowledged `canaryPercent`. */
+  /** The number of proxies that call the service. `acknowledged` counts those that have applied `canaryPercent`. */
   callers: int(7),
   acknowledged: int(8),
   /** Describes the latest event. */
@@ -91,7 +91,7 @@ const trialFields = {
   /** An `admitted` canary has passed every step, and gets requests from all callers. */
   role: word(2, ["canary", "baseline", "admitted"] as const),
 };
-/** The part that an allocation plays in a progressive deployment. It ends when the canaries are promoted. */
+/** The role of an allocation in a progressive deployment. A canary loses it when it is promoted. */
 export interface AllocTrial extends InferFields<typeof trialFields> {}
 export const AllocTrial: Struct<AllocTrial, DraftFields<typeof trialFields>> = struct("AllocTrial", trialFields);
 
@@ -100,7 +100,7 @@ const countsFields = {
   completed: int(1),
   errors: int(2),
   unanswered: int(3),
-  /** The number of answers in `answers` took the time at the same position of `latenciesMs`. */
+  /** A histogram in two lists: `answers[i]` requests were answered in `latenciesMs[i]` milliseconds. */
   latenciesMs: list(4, int),
   answers: list(5, int),
 };

@@ -116,7 +116,7 @@ export function exportedSubsets({ mesh }: Store): Watched<ExportedTarget[]> {
   return { value: fairPart(targets), watch: [watchKey.table("mesh_entries")] };
 }
 
-/** Cuts a list off at the limit. The namespaces with the most targets give way. */
+/** Shortens a list to `EXPORTS_MAX`, by dropping targets of the namespaces that have the most. */
 function fairPart(targets: readonly ExportedTarget[]): ExportedTarget[] {
   const counts = new Map<string, number>();
   const ranked = targets.map((target) => {

@@ -9,11 +9,14 @@ const GROUPS_MAX = 32;
 const OTHER_GROUPS = "other callers";
 const NAMED_MAX = 3;
 const REFUSAL_LENGTH_MAX = 300;
-/** A proxy that has missed its reports for this long no longer counts as a caller, unless its node is unreachable. */
+/** A proxy that has been silent for this long is forgotten. If its node is unreachable, it is still awaited. */
 export const FORGET_MS = 30_000;
 const LATE_MS = 5_000;
 
-/** Returns the pause between the reports of a proxy. It grows so that the leader gets about 500 a second at most. */
+/**
+ * Returns the pause between the reports of a proxy. It grows so that the leader gets at most about 500 reports a
+ * second.
+ */
 export function reportPauseMs(proxies: number): number {
   return Math.min(Math.max(1_000, 2 * proxies), 60_000);
 }
@@ -31,7 +34,7 @@ interface Heard extends Omit<CallerReport, "canary" | "baseline"> {
   readonly atMs: number;
 }
 
-/** Says what the proxies of all callers show together. The numbers of instances are the highest that a proxy sees. */
+/** A summary of the latest reports of all callers. Each count of instances is the highest that any proxy sees. */
 export interface CallersView {
   readonly count: number;
   /** The names of the proxies that have not acknowledged the shares. */
@@ -110,7 +113,10 @@ function seenBy(proxies: readonly Heard[]): CallersView["seen"] {
   };
 }
 
-/** A window counts the requests that were started but neither completed nor are active as unanswered. */
+/**
+ * Converts a tally into a reading. `Window` computes the unanswered requests as `started - completed - active`, so they
+ * are added to `started`.
+ */
 function readingOf({ unanswered, ...tally }: Tally): VersionReading {
   return { ...tally, started: tally.completed + unanswered, active: 0, healthy: undefined, ejected: 0 };
 }

@@ -1,4 +1,4 @@
-/** Nodes report differences of counters, so that the leader can add them up without knowing when an Envoy restarts. */
+/** Nodes report how much their counters have grown, so the leader can add reports up even if an Envoy restarts. */
 import {
   type Bin,
   emptyTally,
@@ -38,7 +38,10 @@ export class RequestMeter {
   }
 }
 
-/** Separates the unanswered requests. Their number falls when a late answer arrives, but a report cannot be undone. */
+/**
+ * Removes the unanswered requests from `completed` and `errors`. A late answer lowers their number, but it is kept at
+ * its highest value, because what has been reported cannot be taken back.
+ */
 function answered({ completed, errors, unanswered, ...rest }: Tally, before: Tally): Tally {
   const counts = { completed: completed - unanswered, errors: errors - unanswered };
   return { ...rest, ...counts, unanswered: Math.max(unanswered, before.unanswered) };
@@ -55,7 +58,7 @@ function countsBetween(before: Tally, now: Tally): RequestCounts {
   };
 }
 
-/** Reads the counts of a report, which may contain any numbers. */
+/** Converts the counts of a report into a tally. The numbers are not trusted, so they are clamped to a valid range. */
 export function tallyOfCounts({ completed, errors, unanswered, latenciesMs, answers }: RequestCounts): Tally {
   return {
     completed: whole(completed),
@@ -66,7 +69,7 @@ export function tallyOfCounts({ completed, errors, unanswered, latenciesMs, answ
   };
 }
 
-/** Rounds latencies down to two digits, as Envoy does. A histogram then has a few hundred bins at most. */
+/** Rounds latencies down to two significant digits, as Envoy does. That limits a histogram to a few hundred bins. */
 function coarse(histogram: Histogram): Histogram {
   const bins = new Map<number, Bin>();
   for (const [lower, , count] of histogram) {

@@ -29,7 +29,7 @@ import { messageOf, stepsAfter, withFailure, withSamples } from "./record.ts";
 /** After the promotion, the split stays at most this long while callers still see old instances. */
 const RETIRING_MS = 30_000;
 
-/** Everything outside a progression on which its next turn depends. */
+/** The inputs of one call of `Progression.turn`. */
 interface Surroundings {
   readonly deployment: Deployment;
   /** The stored state of the progression's own group. */
@@ -58,7 +58,7 @@ export class Progression {
   readonly #canary: Canary;
   /** The command that opens a gate. */
   readonly #approval: string;
-  /** A new leader does not judge the callers until all of them have had the time to report. */
+  /** A new leader ignores the reports until this time, so that every caller can report before any is judged. */
   #listeningUntilMs: number;
   #state: ProgressiveState;
   #written: ProgressiveState;
@@ -130,7 +130,7 @@ export class Progression {
     return ok(undefined);
   }
 
-  /** Looks at the deployment and at the reports of the callers. Call it about twice a second. */
+  /** Advances the rollout according to the deployment and the reports of the callers. Call it about twice a second. */
   turn(around: Surroundings): void {
     const { deployment, stored, pauseMs, nowMs } = around;
     if (this.#phase === "ended") return;
@@ -145,7 +145,10 @@ export class Progression {
     this.#describe(view, stored);
   }
 
-  /** Returns what should be written to the log now. Figures that decide nothing are written only every `refreshMs`. */
+  /**
+   * Returns the update to write to the log, if one is due. Decisions are written at once, and figures that are only
+   * displayed at most every `refreshMs`.
+   */
   update(stored: DeploymentState, refreshMs: number, nowMs: number): Update | undefined {
     const { plan: _plan, ...rest } = this.#canary.state;
     const known = { phase: this.#phase, step: rest.gate ?? rest.step, checkpoint: JSON.stringify(rest) };
@@ -234,8 +237,8 @@ export class Progression {
   }
 
   /**
-   * Replaces the old version in three stages, so that every caller has healthy instances at all times: the canaries
-   * become visible to everybody, the old instances stop, and the split ends when the callers have forgotten those.
+   * Replaces the old version in three stages, so that every caller always has healthy instances. First the canaries
+   * become visible to all callers. Then the old instances stop. The split ends when no caller sees them any more.
    */
   #handOver({ seen }: CallersView, { deployment, stored, nowMs }: Surroundings): void {
     if (seen?.isOutdated) this.#stageSinceMs = nowMs;
@@ -278,8 +281,8 @@ export class Progression {
         waiting: `waiting: for approval before ${this.plan.steps[gate]} %: ${this.#approval}`,
       }),
       passed: "every step has passed; the old version stays until all groups and regions are ready",
-      admitting: "the canaries become visible to all callers",
-      retiring: "the canaries are promoted, and the old instances stop",
+      admitting: "the canaries are becoming visible to all callers",
+      retiring: "the canaries have been promoted, and the old instances are stopping",
     };
     const { steps, message } = this.#state;
     const isLive = this.#phase === "measuring";

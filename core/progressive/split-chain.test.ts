@@ -67,12 +67,12 @@ test("the instances are divided by their allocations, and one that is not health
   ]);
 });
 
-test("a subset without healthy instances gives its share away, and borrows instances until Envoy knows that", () => {
+test("a subset without healthy instances gets the weight 0 and another subset's instances", () => {
   expect(sharesOf(applied([row(OLD), row(BASELINE), row(CANARY, "critical")]))).toEqual(["95: 1", "5: 2", "0: 1"]);
   expect(sharesOf(applied([row(CANARY)]))).toEqual(["0: 3", "0: 3", "100: 3"]);
 });
 
-test("the routes of testers come after those routes of the user that lead elsewhere", () => {
+test("a user's route to another service still applies to testers", () => {
   const { chain } = applied([row(OLD), row(CANARY)], { testers: [{ kind: "header", name: "x-canary" }] });
   const routes = chain.Nodes[chain.StartNode]?.Routes?.map(({ Definition: definition, NextNode: next }) => [
     definition?.Match?.HTTP,

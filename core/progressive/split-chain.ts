@@ -27,7 +27,7 @@ export interface Routed {
   readonly mirror: { readonly subset: string; readonly percent: number } | undefined;
 }
 
-/** Says what a split has found in the upstreams of a proxy. The numbers are the highest among the targets. */
+/** The clusters and instances that `withSplit` has found for a proxy. Each count is the highest of any target. */
 export interface SplitFacts {
   /** The names of Envoy's clusters. */
   readonly clusters: { readonly canary: string[]; readonly baseline: string[] };
@@ -47,7 +47,10 @@ export function trialDeploymentsOf({ chain, instances }: Routed, datacenter: str
   return [...new Set(rows.flatMap((row) => row.Service.Meta?.[TRIAL_DEPLOYMENT_KEY] ?? []))];
 }
 
-/** Returns the upstream with the split, and adds to `facts`. Returns undefined if it does not lead to the service. */
+/**
+ * Applies a split to an upstream, and records what it finds in `facts`. Returns undefined if the upstream does not lead
+ * to the service.
+ */
 export function withSplit(
   routed: Routed,
   split: TrafficSplit,
@@ -94,6 +97,7 @@ class Splitting {
     const rows = this.#rowsOf(target);
     const isUsable = (role: Role): boolean =>
       rows[role].some(isHealthy) || (role === "stable" && node.Resolver?.Failover !== undefined);
+    // The heir receives the shares of the subsets that have no healthy instance.
     const heir = roles.find(isUsable) ?? "stable";
     const { canaryPercent } = this.#split;
     const baseline = baselinePercentAt(canaryPercent);
@@ -102,7 +106,7 @@ class Splitting {
     const splits = roles.map((role) => {
       const own = role === "stable" ? { node, target } : this.#subset(role, node, target);
       this.#nodes.set(`${role}~${key}`, own.node);
-      // Envoy gets new endpoints before new weights, so a subset that has lost its instances borrows those of the heir.
+      // Envoy gets new endpoints before new weights, so a subset without instances borrows the heir's.
       this.#instances.set(own.target.ID, rows[isUsable(role) ? role : heir]);
       const weight = role === heir ? shares[role] + orphaned : isUsable(role) ? shares[role] : 0;
       return { Weight: weight, NextNode: `${role}~${key}` };
@@ -153,7 +157,7 @@ class Splitting {
     return { node: { ...node, Resolver: { ...resolver, Target: target.ID } }, target };
   }
 
-  /** Puts a copy of each route for each tester in front of the route. Returns the node at which the chain starts. */
+  /** Inserts before each route one copy per tester, which leads to the canaries. Returns the new start node. */
   #routeTesters(start: string): string {
     const { testers } = this.#split;
     if (testers.length === 0) return start;
@@ -169,7 +173,10 @@ class Splitting {
     return `testers~${start}`;
   }
 
-  /** Returns the node that leads to the canaries wherever `key` leads to the service. Providers flatten splitters. */
+  /**
+   * Returns a variant of the node `key` that leads to the canaries instead of the whole service. It looks only one
+   * level deep, because providers flatten nested splitters.
+   */
   #forTesters(key: string): string {
     const node = this.#routed.chain.Nodes[key];
     if (!node?.Splits?.some(({ NextNode: next }) => this.#canaryNodes.has(next)))

@@ -1,4 +1,4 @@
-/** The settings of a target that has a failover target behind it. */
+/** The cluster settings for every target of a failover except the last. */
 import type { ClusterJson } from "#envoy/envoy/config/cluster/v3/cluster";
 import { seconds, typed } from "./common.ts";
 
@@ -18,8 +18,8 @@ const SECOND_PROBE_MS = 250;
 const PLAIN = { probe: true };
 
 /**
- * Lets the caller's Envoy find out by itself that instances are gone, because servers need up to half a minute to miss
- * a node. A probe only opens a TCP connection, which costs far less than a TLS handshake.
+ * Lets the caller's Envoy detect lost instances itself, because servers need up to half a minute to notice a failed
+ * node. A probe only opens a TCP connection, which costs far less than a TLS handshake.
  */
 export function probingInstances(count: number): ClusterJson {
   return {

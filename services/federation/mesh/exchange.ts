@@ -9,7 +9,7 @@ import { serveSubjects } from "./source.ts";
 /** Connects the native mesh of this region with those of the others. Only the leader acts. */
 export class MeshExchange {
   readonly #ports: ExchangePorts;
-  /** The links by their regions. It is undefined while this server does not lead. */
+  /** The link to each region, or undefined while this server is not the leader. */
   #links: Map<string, Link> | undefined;
 
   constructor(ports: ExchangePorts) {
@@ -25,12 +25,15 @@ export class MeshExchange {
     this.wakeAll();
   }
 
-  /** A region needs the roots of the others from the moment at which it has signed its first certificate. */
+  /**
+   * Wakes the links when the certificate authority changes, because a region needs the roots of the others as soon as
+   * it has signed its first certificate.
+   */
   changed({ rows }: ChangeSet): void {
     if (rows.some(({ table }) => table === "mesh_authority")) this.wakeAll();
   }
 
-  /** Lets each link compare the state with its region again. Call this when a snapshot has replaced the state. */
+  /** Makes each link synchronise with its region again. Call this when a snapshot has replaced the state. */
   wakeAll(): void {
     if (!this.#links) return;
     const { regions, store } = this.#ports;

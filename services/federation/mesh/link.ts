@@ -24,7 +24,7 @@ const LATE_MS = 5_000;
 /** The pause between two requests. It lets a series of changes become one log entry, and grows with each failure. */
 const PAUSE = { firstMs: 200, longestMs: 5_000 };
 const ENTRY_BYTES = 512 * 1024;
-/** The versions of the empty copies that stand in for an answer. No content has one of them. */
+/** The versions of the empty copies that are stored when a request fails. They never equal a real version. */
 const UNANSWERED = "unanswered";
 const DENIED = "denied";
 
@@ -117,7 +117,10 @@ export class Link {
     else if (failure || this.#wanted.size > 0) this.#runAfter(Math.ceil(backoffMs(PAUSE, this.#failures, random)));
   }
 
-  /** Nothing is kept of a region that has left the federation, so its certificates are no longer accepted. */
+  /**
+   * Removes the copies that no node has asked for recently. If the region has left the federation, all its copies are
+   * removed, so that its certificates are no longer accepted.
+   */
   async #removeUnused(): Promise<Result<unknown>> {
     const { store, regions, clock } = this.#ports;
     const { copies, authority } = store().mesh;
@@ -182,8 +185,9 @@ function copiesIn(news: string, subjects: readonly MeshSubject[]): Result<MeshCo
 }
 
 /**
- * Returns the empty copies that a failure calls for. A region that is away keeps its last known state, and only subjects
- * without a copy get one, so that proxies stop waiting. A region that refuses this one is no longer trusted either.
+ * Returns the empty copies to store after a failed request. If the region is unreachable, only subjects without a copy
+ * get one, so that proxies stop waiting. If it has denied the request, all copies are emptied, which also ends the
+ * trust in its roots.
  */
 function standIns(subjects: readonly MeshSubject[], failure: Failure): MeshCopy[] {
   const version = failure.code === "denied" ? DENIED : UNANSWERED;

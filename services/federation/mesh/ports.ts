@@ -13,12 +13,12 @@ export interface ExchangePorts {
   readonly store: () => Store;
   readonly watches: Watches;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
-  /** Returns the subjects of this region whose versions differ, as JSON, and the keys that may change the others. */
+  /** Returns the subjects that have changed, as JSON, and the watch keys that signal further changes. */
   readonly news: (subjects: readonly MeshSubject[]) => {
     readonly items: readonly string[];
     readonly watch: readonly WatchKey[];
   };
-  /** Names the rules by which this region checks tokens. It is empty if the region shares them with nobody. */
+  /** Identifies this region's access rules. It is empty if the region shares them with no other. */
   readonly rules: () => string;
   readonly clock: Clock;
   readonly timers: Timers;

@@ -200,7 +200,7 @@ test("copies that no node needs any more are removed", async () => {
   expect(copiedTopics(both.eu)).toEqual(["authority"]);
 });
 
-test("a namespace can have only a part of the copies", () => {
+test("the number of copies is limited for each namespace", () => {
   using both = new TwoRegions();
   const follow = (namespace: string, name: string) =>
     both.eu.exchange?.follow(empty(MeshSubject, { topic: "health", region: "us", namespace, name })).ok;

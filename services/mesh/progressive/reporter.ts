@@ -83,7 +83,7 @@ export class SplitReporter {
     metering.isReading = false;
   }
 
-  /** Reports that do not arrive are not repeated. That costs both versions the same samples, and counts none twice. */
+  /** Sends reports without retrying, so that no request is counted twice. A lost report affects both versions alike. */
   async #send(reports: readonly CallerReport[]): Promise<void> {
     const late = new AbortController();
     const timer = this.#ports.timers.after(POST_MS, () => late.abort());

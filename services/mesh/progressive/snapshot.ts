@@ -22,7 +22,7 @@ export function deploymentsIn(snapshot: MeshSnapshot): Set<string> {
   return ids;
 }
 
-/** Applies the splits of deployments, which are given by their IDs. Each service gets only the first one for it. */
+/** Applies splits, which are listed by deployment ID. If several concern the same service, only one is applied. */
 export function withSplits(
   snapshot: MeshSnapshot,
   deployments: ReadonlyMap<string, readonly TrafficSplit[]>,

@@ -6,7 +6,10 @@ import type { Followed } from "#mesh/native";
 import type { MeshSource, SourceObserver } from "#mesh/source";
 import { type AppliedSplit, deploymentsIn, withSplits } from "./snapshot.ts";
 
-/** An Envoy that is taken over keeps its weights for at most this long while the servers do not say what they are. */
+/**
+ * The first snapshot waits at most this long for the servers to send the splits. Meanwhile, an Envoy that was already
+ * running keeps its weights.
+ */
 const FIRST_WAIT_MS = 15_000;
 const DEPLOYMENTS_MAX = 64;
 
@@ -75,7 +78,10 @@ export class SplitSource implements MeshSource {
     this.#ports.changed();
   }
 
-  /** A split outlasts the marks of its instances, because it keeps requests away from the old ones while they stop. */
+  /**
+   * Follows the deployments in `seen`. Any other is followed until its split ends, because the split must keep requests
+   * away from the old instances while they stop.
+   */
   #follow(seen: ReadonlySet<string>, changed: () => void): void {
     for (const [id, followed] of this.#followed) {
       if (seen.has(id) || followed.value()?.length) continue;

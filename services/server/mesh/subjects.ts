@@ -85,7 +85,7 @@ export class Subjects {
     return { items: fitting(items).map(textOf), watch: [...watch] };
   }
 
-  /** While the first copy of a subject is on its way, the node is told nothing. */
+  /** Returns the copy of another region's subject. Until the first copy arrives, the subject counts as unchanged. */
   #copyOf(subject: MeshSubject): Content {
     const followed = this.#ports.follow(subject);
     const copy = this.#ports.store().mesh.copies.get(subject);
@@ -135,7 +135,7 @@ function timeKey(namespace: string): WatchKey {
   return watchKey.row("mesh_entries", "time", namespace);
 }
 
-/** Returns the items for one answer. If there are too many, the namespaces with the most news give way. */
+/** Returns the items that fit into one answer. The namespaces with the most news are cut short first. */
 function fitting(items: readonly Item[]): Item[] {
   const lengths = new Map<string, number>();
   const ranked = items.map((item) => {

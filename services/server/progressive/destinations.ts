@@ -10,8 +10,8 @@ const USES = ["prometheus", "web", "webhook"] as const;
 type Use = (typeof USES)[number];
 
 /**
- * The addresses to which servers send requests for the authors of jobs. Servers can usually reach more than those
- * authors may, so every address is refused unless an `endpoint` block of the configuration allows it.
+ * The addresses that the checks and webhooks of jobs may call. Servers can usually reach more of the network than the
+ * authors of jobs, so an address is refused unless an `endpoint` block of the configuration allows it.
  */
 export class Destinations {
   readonly #endpoints: Endpoints;
@@ -83,7 +83,7 @@ function parsed(text: string): URL | undefined {
   return url && /^https?:$/.test(url.protocol) && url.username === "" && url.password === "" ? url : undefined;
 }
 
-/** An endpoint covers the paths below its own. Prometheus has to match exactly, since the check appends its own path. */
+/** Whether `wanted` is at or below `allowed`. For Prometheus it must be equal, since the check appends a path. */
 function covers(allowed: URL | undefined, wanted: URL | undefined, use: Use): boolean {
   // A server may decode or strip these characters before it resolves `..`, and would then leave the allowed path.
   if (!allowed || wanted?.origin !== allowed.origin || /%2f|%5c|%25|;/i.test(wanted.pathname)) return false;

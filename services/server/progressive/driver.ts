@@ -13,7 +13,10 @@ import { GroupRun, type Pacing } from "./group-run.ts";
 import type { ProgressivePorts } from "./ports.ts";
 
 const TURN_MS = 500;
-/** Figures that decide nothing are written this often for a deployment, and at most 20 times a second in all. */
+/**
+ * Figures that are only displayed are written this often for each deployment. With many deployments the pause grows, so
+ * that there are at most 20 such writes a second.
+ */
 const REFRESH_MS = 2_000;
 const REFRESH_PER_DEPLOYMENT_MS = 50;
 /** The maximum number of commands that wait for one deployment. */
@@ -112,7 +115,10 @@ export class ProgressiveDriver {
     this.#timer = this.#followed.size > 0 ? this.#ports.timers.after(TURN_MS, () => this.#tick()) : undefined;
   }
 
-  /** An exception is logged, because one that the stored state causes would otherwise stop every leader. */
+  /**
+   * Runs `act` after the earlier work of the deployment. Exceptions are caught and logged, because one that is caused
+   * by the stored state would otherwise crash each new leader in turn.
+   */
   #enqueue(followed: Followed, act: () => Promise<Result<number>>): Promise<Result<number>> {
     followed.waiting++;
     const done = followed.work.then(act).catch((error: unknown) => {

@@ -19,7 +19,7 @@ import type { Helpers, ProgressivePorts } from "./ports.ts";
 /** A longer time between two turns means that the server was stalled, or that its clock was changed. */
 const TURN_GAP_MAX_MS = 10_000;
 
-/** The pauses that keep the work of all progressive deployments together within limits. */
+/** The pauses between reports and between writes of figures. They grow with the load on the leader. */
 export interface Pacing {
   readonly pauseMs: number;
   readonly refreshMs: number;
@@ -128,7 +128,10 @@ export class GroupRun {
     return this.#namespaces.has(namespace) || this.#namespaces.has("*");
   }
 
-  /** The Envoys of a node whose agent is away keep sending requests by their old weights. */
+  /**
+   * Returns the allocations that may call the service from a disconnected node. They must be awaited, because their
+   * Envoys keep using the old weights.
+   */
   #unreachable(absentees: Absentees): string[] {
     return absentees.ids(({ job, group }) => this.#trusts(job.namespace) && mayCall(group, this.#service));
   }

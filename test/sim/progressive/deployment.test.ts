@@ -113,7 +113,7 @@ describe("a progressive deployment", () => {
     expect(rollout.instances).toBe("4 v2");
   });
 
-  test("holds the last step while answers are slow, because no baseline shows whose fault that is", async () => {
+  test("holds the last step while answers are slow, because there is no baseline to compare with", async () => {
     const rollout = new Rollout();
     await rollout.reach("shifting", 100);
     rollout.callers.behaviour = { errorRate: 0, slowness: 3 };
@@ -268,7 +268,7 @@ describe("a progressive deployment", () => {
     });
   });
 
-  test("fails when a canary does, but replaces a baseline instance that is lost", async () => {
+  test("fails when a canary fails, but replaces a baseline instance that is lost", async () => {
     const lost = new Rollout();
     await lost.reach("measuring");
     const { store } = lost.world;
