@@ -78,7 +78,7 @@ async function stop(context: Context, wanted: string): Promise<number> {
 /** Once `web` has been purged, the same command finds `web-db`, which the user may not have meant. */
 async function acceptsPrefix(context: Context, id: string): Promise<boolean> {
   if (context.flags.bool("yes")) return true;
-  return process.stdin.isTTY === true && confirm(context, `Are you sure you want to stop job ${JSON.stringify(id)}?`);
+  return process.stdin.isTTY && confirm(context, `Are you sure you want to stop job ${JSON.stringify(id)}?`);
 }
 
 /** A complete evaluation does not mean that the tasks have ended. They may be slow, or their node may be away. */

@@ -1,4 +1,4 @@
-import type { GroupVersion, Store } from "#core/store";
+import type { GroupVersion } from "#core/store";
 import type { ProgressivePorts } from "./ports.ts";
 
 type Ports = Pick<ProgressivePorts, "store" | "isConnected">;

@@ -62,6 +62,7 @@ test("a new leader waits for the pause that the callers of all deployments have 
     for (let turn = 0; turn < 2 * seconds; turn++) await time.pass(500);
     return states()[0]?.callers;
   };
-  // With 5,000 proxies in all, each of them reports every 10 s.
-  expect([await callersAfter(10), await callersAfter(25)]).toEqual([500, 0]);
+  // With 5,000 proxies in all, each of them reports every 10 s. The leader waits for three such pauses, and then 30 s
+  // more for the callers that are still missing.
+  expect([await callersAfter(55), await callersAfter(10)]).toEqual([500, 0]);
 });

@@ -254,7 +254,10 @@ describe("a progressive deployment", () => {
     const checks = [empty(ProgressiveCheck, { name: "orders", prometheus })];
     const block = { ...(group.update?.progressive as Progressive), checks };
     const progression = new Progression(deployment, group, block, state as ProgressiveState, time.nowMs());
-    rollout.callers.tamper = (report) => void progression.callers.add("front.web", report, time.nowMs());
+    rollout.callers.tamper = (report) => {
+      progression.callers.add("front.web", report, time.nowMs());
+      return undefined;
+    };
     for (let left = 20; left > 0; left--) {
       rollout.callers.report();
       await time.pass(1000);
