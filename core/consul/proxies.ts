@@ -51,7 +51,10 @@ export function sidecarRegistration(
   };
 }
 
-/** Adds the marks of a progressive deployment to the registration of a sidecar. */
+/**
+ * Adds the metadata of a progressive deployment to the registration of a sidecar. A canary or baseline instance also
+ * gets a critical check, which keeps ordinary traffic away from it.
+ */
 export function withTrial(sidecar: Registration, meta: Registration["Meta"]): Registration {
   const hiding = {
     CheckID: `${TRIAL_CHECK}:${sidecar.ID}`,

@@ -14,7 +14,7 @@ export function putDeployment({ store, index, timeMs }: Applying, deployment: De
   store.putDeployment({ ...deployment, taskGroups, modifyIndex: index, modifyTimeMs: timeMs });
 }
 
-/** A split of the traffic ends with its deployment, whatever has ended that. */
+/** Ends the traffic splits of a deployment that is over. They must end no matter why the deployment has ended. */
 function withoutSplits(deployment: Deployment): Deployment["taskGroups"] {
   if (progressiveStatesOf(deployment).length === 0) return deployment.taskGroups;
   const states = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => {

@@ -57,7 +57,10 @@ export class UserEvents {
     return this.#queryClock.time;
   }
 
-  /** Sets the clocks of a new member to those of the pool, so that it does not hear old events. */
+  /**
+   * Advances the clocks to those of another member after a full exchange. A new member then ignores the events and
+   * queries that are more than `REMEMBERED` ticks old, as the others do.
+   */
   adopt(eventTime: number, queryTime: number): void {
     this.#eventClock.witness(Math.max(0, eventTime - 1));
     this.#queryClock.witness(Math.max(0, queryTime - 1));

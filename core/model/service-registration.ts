@@ -51,7 +51,7 @@ const meshEndpointFields = {
   tags: list(4, text),
   meta: map(5, text),
   weight: int(6),
-  /** The address at which other regions reach a mesh gateway, with or without a port, if that is another one. */
+  /** The address at which other regions reach a mesh gateway, if they cannot use `address`. It may include a port. */
   wan: text(410, { omitEmpty: true }),
 };
 /** The place at which the native mesh reaches an instance, and the properties by which subsets select it. */

@@ -106,7 +106,8 @@ class Splitting {
     const splits = roles.map((role) => {
       const own = role === "stable" ? { node, target } : this.#subset(role, node, target);
       this.#nodes.set(`${role}~${key}`, own.node);
-      // Envoy gets new endpoints before new weights, so a subset without instances borrows the heir's.
+      // Envoy gets new endpoints before new weights, so for a moment it may still send requests to a subset that has
+      // no healthy instance left. Such a subset is therefore given the heir's instances.
       this.#instances.set(own.target.ID, rows[isUsable(role) ? role : heir]);
       const weight = role === heir ? shares[role] + orphaned : isUsable(role) ? shares[role] : 0;
       return { Weight: weight, NextNode: `${role}~${key}` };
@@ -146,7 +147,10 @@ class Splitting {
     return rows;
   }
 
-  /** A subset has no failover, because the requests that Envoy counts for it must be its own. */
+  /**
+   * Creates the resolver and the target for the baseline or the canaries. The resolver gets no failover, because Envoy
+   * would otherwise count the answers of other instances in the statistics of this subset.
+   */
   #subset(role: "baseline" | "canary", node: ChainNode, of: ChainTarget): { node: ChainNode; target: ChainTarget } {
     const { name: subset } = this.#split[role];
     const name = `${subset}${of.ServiceSubset ? "-" : "."}${of.Name}`;

@@ -53,14 +53,14 @@ describe("frames", () => {
     }
   });
 
-  it("are dropped with a reason if they belong to another cluster, have another version, or are cut short", () => {
+  it("are dropped with a reason if they belong to another cluster or are cut short", () => {
     const frame = encodeFrame(samples[4]!, sender);
     expect(decodeFrame(frame, "other")).toEqual({ type: "dropped", reason: "cluster" });
     expect(decodeFrame(frame.subarray(0, 20), "cluster")).toEqual({ type: "dropped", reason: "truncated" });
     expect(decodeFrame(fromHex("00"), "cluster")).toEqual({ type: "dropped", reason: "truncated" });
   });
 
-  it("never throw and never decode to a different message after random bit flips", () => {
+  it("are almost always dropped after random bit flips, and never make the decoder throw", () => {
     const random = new Prng(1);
     const frames = samples.map((message) => encodeFrame(message, sender));
     let accepted = 0;

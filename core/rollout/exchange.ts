@@ -79,10 +79,11 @@ export function answerTo(store: Store, { rollout }: SyncRequest): SyncAnswer {
 }
 
 /**
- * Returns the commands that follow from the answer to an exchange. If the other region does not have the rollout and is
- * not undecided, then this region releases its own claim, or records the other region's part as cancelled. Such an
- * answer cannot mean that a claim has yet to arrive, because a coordinator stores its own claim first, and commits only
- * after all other claims are stored.
+ * Returns the commands that follow from the answer to an exchange. The other region may answer that it neither has the
+ * rollout nor is undecided about it. If the exchange asked about a claim, this region then releases the claim. If it
+ * reported on a committed rollout, this region records the other region's part as cancelled. Such an answer cannot mean
+ * that the other region has yet to receive its claim, because a coordinator stores its own claim first, and commits
+ * only after all other claims are stored.
  */
 export function commandsAfterAnswer(
   store: Store,

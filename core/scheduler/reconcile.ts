@@ -16,7 +16,7 @@ import { reasons, type Stop, stopOf } from "./stops.ts";
 export interface GroupPlan {
   readonly group: TaskGroup;
   readonly place: readonly Place[];
-  /** The places that name an earlier version of the job belong to the baseline. */
+  /** The canaries and baseline allocations to place. An entry is for the baseline if its `job` is set. */
   readonly canaries: readonly Place[];
   readonly stop: readonly Stop[];
   readonly inPlace: readonly number[];

@@ -31,7 +31,8 @@ export class Difference {
     for (const row of rows.filter(({ key }) => kindOf(key))) {
       this.#listed?.add(row.key);
       const own = readShared(store, row.key);
-      // A row arrives without its secret while the authority cannot read its keyring.
+      // While the authority cannot read its keyring, it sends rows without their secrets. If the missing secret arrives
+      // later, the row counts as changed even though its content is the same.
       const bringsSecret = Boolean(row.secret) && !own.encrypted?.keyId;
       const isSame = compareBytes(own.content, row.content) === 0 && !bringsSecret;
       if (isSame && !leftovers.has(row.key)) this.#changed.delete(row.key);

@@ -10,7 +10,10 @@ export class JobIndexes {
   readonly system = new Set<string>();
   /** The periodic jobs that are launched by their schedules. */
   readonly scheduled = new Set<string>();
-  /** The scaling policies of the jobs that are not stopped, by id. A child job's policies count as its parent's. */
+  /**
+   * The scaling policies of the jobs that are not stopped, by id. Child jobs are left out, because their policies are
+   * copies of their parent's.
+   */
   readonly scaling = new RowTable<JobScalingPolicy>();
   readonly #scalingKeysOfJob = new Map<string, readonly string[]>();
   /** The keys of dispatched jobs, by namespace, parent job and idempotency token. */

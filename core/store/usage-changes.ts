@@ -120,7 +120,8 @@ export class UsageChanges {
   isPortTaken(slot: number, port: HostPort): boolean {
     if (this.isPortClaimed(slot, port)) return true;
     if (!this.nodes.isPortTaken(slot, port)) return false;
-    // The node may have reserved the port while an allocation was using it.
+    // A port that the changes free stays taken if the node reserves it. The node may have added that reservation while
+    // the allocation was already using the port.
     return !this.#frees((claims) => claims.hasPort(slot, port)) || this.nodes.portsAt(slot).isReserved(port);
   }
 

@@ -1,6 +1,6 @@
 "use strict";
-// Both services of the demo. With an upstream, it calls that 200 times a second. Otherwise it answers, and fails the
-// share of its requests that ERROR_PERCENT names.
+// Both services of the demo run this program. It answers requests, and fails ERROR_PERCENT percent of them, except for
+// health checks. If it has an upstream, it also calls the upstream 200 times a second.
 const { Agent, createServer, get } = require("node:http");
 
 const { NOMAD_PORT_http: port, NOMAD_UPSTREAM_ADDR_api: upstream, ERROR_PERCENT: errorPercent = "0" } = process.env;

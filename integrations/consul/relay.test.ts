@@ -59,7 +59,7 @@ test("equal blocking queries are sent once for each token", async () => {
   const clients = ["a", "a", "b"].map(client);
   for (const each of clients) void each.send(waiting("api"));
   await expect.poll(() => asked.length).toBe(2);
-  // This later request has been answered, so a third query would have arrived by now.
+  // If the relay had passed on a third query, that would arrive before this later request is answered.
   expect(await clients[0]?.send({ method: "GET", path: "/agent/self" })).toMatchObject({ value: { text: '"now"' } });
   expect(asked.toSorted()).toEqual([
     "a /v1/agent/self",

@@ -75,7 +75,10 @@ async function stop(context: Context, wanted: string): Promise<number> {
   return code;
 }
 
-/** Once `web` has been purged, the same command finds `web-db`, which the user may not have meant. */
+/**
+ * Asks before stopping a job that was found by a prefix of its id. For example, once `web` has been purged, repeating
+ * `job stop web` finds `web-db`, which the user may not have meant.
+ */
 async function acceptsPrefix(context: Context, id: string): Promise<boolean> {
   if (context.flags.bool("yes")) return true;
   return process.stdin.isTTY && confirm(context, `Are you sure you want to stop job ${JSON.stringify(id)}?`);

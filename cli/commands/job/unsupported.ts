@@ -17,9 +17,10 @@ export function validateOnServer(context: Context, { job }: ReadJob): Promise<Re
 }
 
 /**
- * Describes the blocks and settings that keep a job from running, or returns an empty string if there are none. A
- * feature counts as missing only if the server agrees or the request to it fails, because the server may be newer or
- * know a node with the driver. A caller that has already called `validateOnServer` passes the result as `known`.
+ * Describes the blocks and settings that keep a job from running, or returns an empty string if there are none. The
+ * server is asked to confirm each feature that seems to be missing, because it may be newer than this program, or know
+ * a node that has the driver. If that request fails, all these features count as missing. A caller that has already
+ * called `validateOnServer` passes the result as `known`.
  */
 export async function explainUnsupported(
   context: Context,

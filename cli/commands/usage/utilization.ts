@@ -16,7 +16,7 @@ export const command: Command = {
   path: ["operator", "utilization"],
   summary: "Show how much of each node pool is allocated",
   usage: "[options]",
-  help: "Adds up the resources of the ready nodes in each node pool, and what the allocations that you may read hold of them.\nNothing is sent to anybody.",
+  help: "Adds up the resources of the ready nodes in each node pool, and shows how much is used by the allocations that you may read.\nNothing is sent to anybody.",
   usesApi: true,
   flags: jsonAndTemplateFlags,
   run,

@@ -42,8 +42,9 @@ export class Servers {
   }
 
   /**
-   * Moves on to the next server. If the attempt before has failed too, a learned address is followed by a configured
-   * one. All learned addresses may be out of reach, and the node would count as down before each of them had timed out.
+   * Moves on to the next server. If a learned address has failed, and so did the attempt before it, a configured
+   * address is tried next. The learned addresses may all be out of reach, and waiting for each to time out would take
+   * so long that the node would count as down.
    */
   failed(address: string, isRepeated = false): void {
     if (this.#addresses[0] !== address) return;

@@ -2,7 +2,10 @@ import type { Result } from "#core/base";
 import type { Bin, VersionReading } from "#core/canary";
 import type { EnvoyAdmin } from "#integrations/envoy-admin";
 
-/** Envoy has 90 bins for each power of ten, so only another program can send more than this. */
+/**
+ * The maximum number of histogram bins that are kept. Envoy has only 90 bins for each power of ten, so only a program
+ * that poses as Envoy can exceed this.
+ */
 const BINS_MAX = 2_000;
 
 export interface Statistics {
@@ -53,7 +56,10 @@ export function versionReading({ stats }: Statistics, ownName: (name: string) =>
   };
 }
 
-/** A job chooses the program that answers. Its bins are used long after the request, so only numbers are kept. */
+/**
+ * Merges histograms into one sorted list of bins. The input cannot be trusted, because a job can run another program in
+ * place of Envoy. Bins with anything but finite numbers are dropped here, so that they cannot cause errors later.
+ */
 function binsOf(histograms: readonly StatsHistogram[]): Bin[] {
   const counts = new Map<number, Bin>();
   for (const { lower_bound: lower, width, count } of histograms.flatMap(({ totals }) => totals)) {

@@ -44,7 +44,10 @@ class TwoRegions implements Disposable {
     return snapshots;
   }
 
-  /** Each region takes 20 steps at a time. They are whole milliseconds, because the time is written to the log. */
+  /**
+   * Lets time pass, alternating between the regions. `NativeRegion.pass` divides its time into 20 steps. Each step must
+   * be a whole number of milliseconds, because the time is written to the log.
+   */
   async pass(ms: number): Promise<void> {
     const stepMs = Math.ceil(ms / 80);
     for (const region of [this.eu, this.us, this.eu, this.us]) await region.pass(stepMs * 20);
@@ -78,7 +81,7 @@ function copiedTopics({ book }: NativeRegion): string[] {
   return [...book.store.mesh.copies.rows.values()].map(({ subject }) => `${subject.topic} ${subject.name}`.trim());
 }
 
-/** Whether the newest roots of one proxy lead to the newest certificate of another. */
+/** Whether the newest certificate of `peer` can be verified with the newest roots of `verifier`. */
 function accepts(verifier: readonly MeshSnapshot[], peer: readonly MeshSnapshot[]): boolean {
   const [{ roots }, { leaf }] = [verifier.at(-1) as ProxySnapshot, peer.at(-1) as ProxySnapshot];
   const chain = leaf.certificatePem.split(/(?=-----BEGIN)/).map((pem) => new X509Certificate(pem));
@@ -90,7 +93,7 @@ test.each([
   ["none", "10.0.0.1:9001", ["authority", "endpoints api"]],
   ["local", "10.0.0.1:8441", ["authority", "health api"]],
   ["remote", "198.51.100.2:443", ["authority", "gateways", "health api"]],
-])("in the mode %s, a caller uses %s while the service has an instance there", async (mode, address, topics) => {
+])("in the mode %s, a caller uses %s while the service runs in the other region", async (mode, address, topics) => {
   using both = new TwoRegions();
   both.us.run("other", { name: "other" });
   const web = await both.failOver(mode);
@@ -114,7 +117,7 @@ test("instances that come and go behind gateways cause no writes in the calling 
   expect(both.eu.book.entries).toHaveLength(before);
 });
 
-test("a gateway leads to the services and subsets of all namespaces, and to the gateways of other regions", async () => {
+test("a gateway routes to the services and subsets of all namespaces, and to other regions' gateways", async () => {
   using both = new TwoRegions();
   both.us.run("cart", { name: "Cart", portLabel: "9003" }, "shop");
   both.us.run("next", { name: "api", portLabel: "9002" });
@@ -147,7 +150,7 @@ test("only the node of a gateway learns the services of all namespaces", () => {
   expect(both.us.mesh.subjects.newsForRegion([entry]).items[0]).toContain("does not share the topic");
 });
 
-test("a redirect leads to a subset as the other region defines it, and a missing subset or gateway is named", async () => {
+test("a redirect uses the subset of the other region, and a missing subset or gateway is reported", async () => {
   using both = new TwoRegions();
   const [resolver, cluster] = [{ Kind: "service-resolver", Name: "api" }, "v1.api.default.us.internal.mesh.drover"];
   const Redirect = { Service: "api", ServiceSubset: "v1", Datacenter: "us" };
@@ -208,7 +211,7 @@ test("the number of copies is limited for each namespace", () => {
   expect([accepted.length, follow("greedy", "s0"), follow("modest", "api")]).toEqual([1024, true, true]);
 });
 
-test("the roots and gateways of a region are copied only once, and always find room", () => {
+test("the roots and gateways of a region are copied only once, and the limit on copies does not block them", () => {
   using both = new TwoRegions();
   const follow = (subject: Partial<MeshSubject>) =>
     both.eu.exchange?.follow(empty(MeshSubject, { region: "us", ...subject })).ok;

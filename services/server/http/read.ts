@@ -106,8 +106,8 @@ export function tooManyParked(max: number): Failure {
 }
 
 /**
- * Adds up to a sixteenth to the waiting time, so that queries which began together do not all end together. The amount
- * is derived from the index of the request.
+ * Adds up to a sixteenth to the waiting time. The amount is derived from the index of the request, so queries that
+ * began together end at different times only if they wait for different indexes.
  */
 function jittered(waitMs: number, request: ApiRequest): number {
   return waitMs + (request.options.minIndex % 16) * (waitMs / 256);

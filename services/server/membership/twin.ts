@@ -8,8 +8,8 @@ type Own = Pick<ServerReport, "id" | "address" | "clusterId">;
 
 /**
  * Fails if a server with the same id runs at another address. Raft would count the two as one voter, which could then
- * vote twice and lose entries. `visitor` must introduce itself with another id, or the other servers would conclude
- * that the running server has moved to this address.
+ * vote twice and lose entries. The other servers are called through `visitor`, which must not introduce itself with
+ * this server's id. Otherwise they would conclude that the twin has moved to this server's address.
  */
 export async function checkNoTwin(own: Own, servers: Servers, visitor: Peers): Promise<Result<void>> {
   const others = servers.filter(({ address }) => address !== own.address);

@@ -186,7 +186,8 @@ function jobOfReport(store: Store, nodeId: string, { id: allocId, clientStatus }
   const slot = allocations.slotOf(allocId);
   if (slot === undefined) return undefined;
   const before = allocations.clientAt(slot);
-  // A node may report a stopped batch task as complete just before it learns of a restore, and then corrects itself.
+  // A node may report a stopped batch allocation as complete, and only then learn that a restored snapshot wants it to
+  // run. The node then corrects the status to lost, and the job needs an evaluation so that the work runs again.
   const isCorrected = before === "complete" && clientStatus === "lost" && allocations.desiredAt(slot) === "run";
   if (hasEnded(before) && !isCorrected) return undefined;
   // Ignore reports about the allocations of other nodes, as the state machine does. A node could otherwise use them to

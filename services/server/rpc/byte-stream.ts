@@ -12,8 +12,8 @@ const FAILED_PRECONDITION = 9;
 /** An estimate of the memory that an open stream takes, apart from its messages. */
 const STREAM_BYTES = 16 * 1024;
 /**
- * The memory for messages that comes with a stream. It lets the heartbeats of connected nodes through while other callers
- * have used up the shared quota.
+ * Each stream may hold this many bytes of messages without drawing on the shared quota. The heartbeats of connected
+ * nodes therefore get through even when other callers have used up that quota.
  */
 const INCLUDED_BYTES = 4 * 1024;
 /** A message must arrive completely within this time. */

@@ -28,7 +28,8 @@ export class TraceLinks {
 
   /**
    * Notes that a worker has taken an evaluation. Its cause is looked up only when its context is needed, which is after
-   * its plan is written. Before that, the request may not have been answered yet.
+   * its plan is written. An earlier lookup could miss the request that caused it, because a request's trace is
+   * recorded only when the request is answered.
    */
   evaluationBegan({ id, createIndex, previousEval, deploymentId }: Evaluation): void {
     const earlier = this.contextOf(id) ?? this.contextOf(previousEval) ?? this.#deployments.get(deploymentId);

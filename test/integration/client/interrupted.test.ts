@@ -102,7 +102,7 @@ test.each([
   const records = join(config.stateDirectory, "supervisor", "runs");
   await eventually("the run is released", () => readdirSync(records).length === 0);
   await leaveRunning();
-  // A power failure can undo the latest changes of a file, although the servers have accepted their report.
+  // A power failure can undo the latest changes to a file, even after the node has reported them to the servers.
   writeFileSync(stateFile(allocation, "progress"), earlier);
   servers.place({ ...allocation, clientStatus });
   servers.updates.clear();

@@ -50,8 +50,8 @@ export class History {
   }
 
   /**
-   * Writes a variable if its index is still the one last seen. Every value is written only once, so comparing the index
-   * is the same as comparing the value, which is how the operation is recorded.
+   * Writes a variable if its index is still the one last seen. The operation is recorded as a comparison of values, not
+   * of indexes. The two are equivalent, because every value is written only once.
    */
   async checkAndSet(server: RegionServer, key: string): Promise<void> {
     const [record, value] = [this.#begin(key), String(++this.#values)];

@@ -5,7 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { component, Load, type MeshProvider, ProgressiveRegion, until } from "#test/support";
 
 const TIMES = 'interval = "4s"\nwarm_up = "0s"';
-/** A busy machine delays both versions. A version remains twice as slow only if its own latency is far above that delay. */
+/**
+ * A busy machine adds a delay to both versions. The `slow` services get a latency far above that delay, so that their
+ * new version still measures about twice as slow as the old one.
+ */
 const latencyOf = (service: string): number => (service.startsWith("slow") ? 800 : 100);
 const flaws = [
   { flaw: "errors", perSecond: 200, reason: /\d+ of \d+ failed: at least/ },
