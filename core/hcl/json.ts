@@ -7,7 +7,7 @@ import type { Source, Span } from "./source.ts";
 import { falseValue, nullValue, numberValue, stringValue, trueValue } from "./value.ts";
 
 const space = /[ \t\r\n]*/y;
-const stringToken = /"(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/uy;
+const stringToken = /"(?:[^"\\\p{Cc}]|[\x7f-\x9f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/uy;
 const numberToken = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordToken = /[A-Za-z]+/y;
 
