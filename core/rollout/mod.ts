@@ -8,4 +8,4 @@ export { type Inspection, type JobWish, rolloutMessages, type SyncAnswer, type S
 export type { RegionCredential, VettedJob } from "./messages.ts";
 export { inspectionOf, type Proposal, proposalOf, refusedBy, regionsToAsk, type Survey } from "./proposal.ts";
 export type { RolloutAccepted, RolloutRequest } from "./request.ts";
-export { awaitedRegions, nextTurnStep, type RolloutWriting } from "./turns.ts";
+export { awaitedRegions, mustFollowFailedPeer, nextTurnStep, type RolloutWriting } from "./turns.ts";

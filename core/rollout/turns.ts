@@ -56,8 +56,12 @@ function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deploym
   // Wait for the scheduler. Only it can tell whether there is anything to deploy, and whether to revert on a failure.
   const isUnscheduled = status === "running" && isReserved(deployment);
   if (isUnscheduled && awaitsScheduler(store, deployment)) return undefined;
-  if (isFailedByPeer(rollout, record.region))
+  if (isFailedByPeer(rollout, record.region)) {
+    // A progressive deployment first moves its traffic back, and then fails by itself.
+    if (progressiveStatesOf(deployment).some(({ phase, failure }) => phase !== "ended" || failure !== ""))
+      return undefined;
     return { status: "failed", ...failing(store, deployment, "Failed because of an error in peer region") };
+  }
   if (isUnscheduled) return { status: "blocked", statusDescription: BLOCKED_DESCRIPTION };
   const targets = targetsOf(rollout);
   const cancelled = targets.find((part) => part.status === "cancelled");
@@ -75,6 +79,13 @@ function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deploym
 
 function awaitsScheduler(store: Store, { namespace, jobId }: Deployment): boolean {
   return store.openEvaluationsOf(namespace, jobId).some((each) => each.status === "pending" && each.waitUntilMs === 0);
+}
+
+/** Whether a deployment must fail because another region has failed. One that has been unblocked goes on regardless. */
+export function mustFollowFailedPeer({ rollouts }: Store, { id, namespace, jobId, status }: Deployment): boolean {
+  const record = rollouts.get(namespace, jobId);
+  if (!record?.rollout || status === "unblocking" || rollouts.deploymentOf(namespace, jobId)?.id !== id) return false;
+  return isFailedByPeer(record.rollout, record.region);
 }
 
 function isFailedByPeer(rollout: Rollout, region: string): boolean {

@@ -12,6 +12,7 @@ import {
   type Service,
 } from "#core/model";
 import { mayCall, Progression } from "#core/progressive";
+import { mustFollowFailedPeer } from "#core/rollout";
 import { groupOf } from "#core/store";
 import type { Absentees } from "./absentees.ts";
 import type { Helpers, ProgressivePorts } from "./ports.ts";
@@ -116,6 +117,8 @@ export class GroupRun {
     this.#turnedAtMs = nowMs;
     const step = nextStep(this.#ports.store, deployment, nowMs, this.#deadlinesFromMs);
     if (step.kind === "withdraw") this.progression.withdraw("rolled-back", step.reason, nowMs);
+    if (mustFollowFailedPeer(this.#ports.store, deployment))
+      this.progression.withdraw("rolled-back", "an error in a peer region", nowMs);
   }
 
   #stored(): { readonly deployment: Deployment; readonly stored: DeploymentState } | undefined {

@@ -10,7 +10,7 @@ import { SimulatedCallers } from "./callers.ts";
 const NAMES = ["eu", "us", "ap"];
 const SECONDS_MAX = 400;
 
-function shapeOf(text: string, onFailure: "" | "fail_all"): JobShape {
+export function shapeOf(text: string, onFailure: "" | "fail_all"): JobShape {
   const Progressive = { Steps: [25, 100], Interval: 1e9, WarmUp: 0 };
   const Connect = { SidecarService: {}, SidecarTask: { Driver: "raw_exec", Config: { command: "/bin/true" } } };
   const group = {
@@ -40,6 +40,14 @@ function nodeWithPorts() {
   return sampleNode(3, { attributes, nodeResources: orThrow(decodeJson(NodeResources, resources)) });
 }
 
+/** Gives a region the node on which the job runs, and returns the callers of its service. */
+export function openMesh(regions: RegionsWorld, name: string): SimulatedCallers {
+  const { world } = regions.region(name);
+  world.fate = () => ({ healthyAfter: 1 });
+  world.apply({ name: "nodeRegister", payload: { node: nodeWithPorts(), evaluations: [] } });
+  return new SimulatedCallers(world, regions.time);
+}
+
 class RegionsRun {
   readonly #world: RegionsWorld;
   readonly #callers: readonly SimulatedCallers[];
@@ -51,10 +59,8 @@ class RegionsRun {
     this.#world = new RegionsWorld(NAMES, seed);
     this.#bad = seed % 4;
     this.#onFailure = this.#world.random.below(2) === 0 ? "fail_all" : "";
-    this.#callers = [...this.#world.regions.values()].map(({ world }, at) => {
-      world.fate = () => ({ healthyAfter: 1 });
-      world.apply({ name: "nodeRegister", payload: { node: nodeWithPorts(), evaluations: [] } });
-      const callers = new SimulatedCallers(world, this.#world.time);
+    this.#callers = NAMES.map((name, at) => {
+      const callers = openMesh(this.#world, name);
       if (at === this.#bad) callers.behaviour = { errorRate: 0.05, slowness: 1 };
       return callers;
     });
