@@ -9,9 +9,19 @@ export const PENDING = {
 } as const;
 
 /** Writes a deployment with the index and the time of the current log entry. */
-export function putDeployment({ store, index, timeMs }: Applying, deployment: Deployment): void {
+export function putDeployment({ store, index, timeMs }: Applying, wanted: Deployment): void {
+  const deployment = withVerdict(wanted);
   const taskGroups = isDeploymentActive(deployment) ? deployment.taskGroups : withoutSplits(deployment);
   store.putDeployment({ ...deployment, taskGroups, modifyIndex: index, modifyTimeMs: timeMs });
+}
+
+/** A version that is losing its traffic has failed, even if it is cancelled now. Other regions must not promote it. */
+function withVerdict(deployment: Deployment): Deployment {
+  if (deployment.status !== "cancelled") return deployment;
+  const failure = progressiveStatesOf(deployment).find((state) => state.failure !== "")?.failure;
+  if (failure === undefined) return deployment;
+  const statusDescription = `${failure} - not rolling back because the job was stopped or changed`;
+  return { ...deployment, status: "failed", statusDescription };
 }
 
 /** Ends the traffic splits of a deployment that is over. They must end no matter why the deployment has ended. */

@@ -53,3 +53,15 @@ test.each([
     "Failed due to web: an error in a peer region - rolling back to job version 0",
   );
 });
+
+test("a bad verdict reaches the other regions although the job is stopped during the withdrawal", async () => {
+  const { eu, us, until } = await afterFirstRegion();
+  us.callers.behaviour = bad;
+  us.callers.tamper = (report) => ({ ...report, appliedPercent: 25 });
+  await until(() => us.state()?.phase === "withdrawing");
+  const stop = { purge: false, evaluation: null, noShutdownDelay: false, trackedVersions: 6 };
+  us.world.apply({ name: "jobDeregister", payload: { namespace: "default", jobId: "web", ...stop } });
+  await until(() => eu.status() !== "blocked");
+  expect([eu.status(), us.status()]).toEqual(["failed", "failed"]);
+  expect(us.deployment().statusDescription).toMatch(/^Failed due to web: .* the job was stopped or changed$/);
+});
