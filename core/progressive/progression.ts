@@ -66,6 +66,8 @@ export class Progression {
   #stage: Stage;
   #stageSinceMs: number;
   #unseenSinceMs: number | undefined;
+  /** Whether the last turn found the shares published, and no caller that could acknowledge them. */
+  #isUncalled = false;
   #notices: Notice[] = [];
   #checks: CheckRun[] = [];
 
@@ -113,11 +115,14 @@ export class Progression {
 
   /** Says why a command is impossible now, or returns undefined if it is possible. */
   #refusalOf(command: ProgressiveCommand): string | undefined {
-    const { phase } = this.#canary.state;
+    const { phase, step } = this.#canary.state;
     if (command === "approve") return phase === "waiting" ? undefined : "no step waits for approval";
     if (command === "abort") return this.#mayWithdraw ? undefined : `it is too late in the phase ${this.#phase}`;
     if (phase === "starting") return "the first step has not begun, because its instances are not healthy yet";
     if (phase === "waiting") return "the next step waits for approval";
+    // The promotion follows the last step, and would stop instances to which callers still send requests.
+    if (phase === "shifting" && step === this.plan.steps.length - 1 && !this.#isUncalled)
+      return "the shares of the last step are not in force yet";
     return phase === "shifting" || phase === "warming" || phase === "measuring" ? undefined : "no step is left";
   }
 
@@ -127,6 +132,7 @@ export class Progression {
       return err("bad_request", `can't ${command}: ${refusal}`, { hint: "`drover deployment status` shows the steps" });
     if (command === "abort") this.withdraw("aborted", "aborted by command", nowMs);
     else this.take({ type: "command", command }, nowMs);
+    this.#isUncalled = false;
     return ok(undefined);
   }
 
@@ -137,7 +143,9 @@ export class Progression {
     this.#followDeployment(deployment, stored, nowMs);
     const isShifting = this.#phase === "shifting" || this.#phase === "withdrawing";
     const view = this.callers.view(this.#state.canaryPercent, isShifting ? around.unreachable() : [], pauseMs, nowMs);
-    if (!this.#isListening(view, nowMs)) {
+    const isListening = this.#isListening(view, nowMs);
+    this.#isUncalled = this.#phase === "shifting" && !isListening && view.count === 0;
+    if (!isListening) {
       this.#state = { ...this.#state, callers: view.count, acknowledged: view.count - view.behind.length };
       this.#observe(view, around);
     }

@@ -318,6 +318,24 @@ describe("a progressive deployment", () => {
     expect(await rollout.finish()).toBe("Failed due to api: progress deadline - rolling back to job version 0");
   });
 
+  test("skips the last step only when its shares are acknowledged, or when nobody calls the service", async () => {
+    const rollout = new Rollout();
+    rollout.callers.tamper = (report) => ({ ...report, appliedPercent: Math.min(50, report.appliedPercent ?? 0) });
+    await rollout.reach("shifting", 100);
+    await rollout.pass(2);
+    expect(await rollout.callers.driver.obey(rollout.id, "skip", [])).toMatchObject({
+      failure: { message: "can't skip: the shares of the last step are not in force yet" },
+    });
+    const lone = new Rollout();
+    lone.callers.tamper = () => undefined;
+    for (const percent of [25, 50, 100]) {
+      await lone.reach("shifting", percent);
+      await lone.pass(1);
+      expect((await lone.callers.driver.obey(lone.id, "skip", [])).ok).toBe(true);
+    }
+    expect(await lone.finish()).toBe("Deployment completed successfully");
+  });
+
   test("leaves neither a split nor a baseline behind when another version supersedes it", async () => {
     const rollout = new Rollout();
     await rollout.reach("measuring");
