@@ -204,7 +204,11 @@ export class Progression {
 
   #sizes({ desiredCanaries, desiredBaselines }: DeploymentState): ReturnType<typeof trialSizesAt> {
     if (this.#failure !== "") return { desiredCanaries, desiredBaselines };
-    return trialSizesAt(this.#group, this.plan.steps[this.#canary.state.step] ?? 100);
+    const { step, phase } = this.#canary.state;
+    const sizes = trialSizesAt(this.#group, this.plan.steps[step] ?? 100);
+    // The baseline keeps its previous share until the callers have acknowledged the new one, so it must not shrink yet.
+    if (phase !== "shifting") return sizes;
+    return { ...sizes, desiredBaselines: Math.max(sizes.desiredBaselines, desiredBaselines) };
   }
 
   #isReady(stored: DeploymentState): boolean {
