@@ -141,7 +141,7 @@ export class Progression {
     const { deployment, stored, pauseMs, nowMs } = around;
     if (this.#phase === "ended") return;
     this.#followDeployment(deployment, stored, nowMs);
-    const isShifting = this.#phase === "shifting" || this.#phase === "withdrawing";
+    const isShifting = this.#phase === "shifting" || this.#isReturning;
     const view = this.callers.view(this.#state.canaryPercent, isShifting ? around.unreachable() : [], pauseMs, nowMs);
     const isListening = this.#isListening(view, nowMs);
     this.#isUncalled = this.#phase === "shifting" && !isListening && view.count === 0;
@@ -198,6 +198,10 @@ export class Progression {
     return false;
   }
 
+  get #isReturning(): boolean {
+    return this.#phase === "withdrawing" || this.#phase === "stranded";
+  }
+
   get #mayWithdraw(): boolean {
     return this.#failure === "" && this.#stage !== "retiring" && this.#phase !== "ended";
   }
@@ -231,7 +235,7 @@ export class Progression {
     this.#watchEndpoints(view, stored, nowMs);
     // Until lower shares are published, the view describes the acknowledgements of the previous ones.
     if (this.#phase === "preparing" || this.#state.canaryPercent > this.#canary.wantedPercent) return;
-    if (this.#phase === "withdrawing" && view.count === 0) return this.take({ type: "settled", statement: "" }, nowMs);
+    if (this.#isReturning && view.count === 0) return this.take({ type: "settled", statement: "" }, nowMs);
     this.take({ type: "observed", callers: view.readings }, nowMs);
     if (this.#phase === this.#stage) this.#handOver(view, around);
   }

@@ -337,6 +337,16 @@ describe("a progressive deployment", () => {
     expect(await lone.finish()).toBe("Deployment completed successfully");
   });
 
+  test("does not stay stranded under a new leader when no caller is left", async () => {
+    const rollout = new Rollout();
+    rollout.callers.behaviour = { errorRate: 0.05, slowness: 1 };
+    rollout.callers.tamper = (report) => ({ ...report, healthyOthers: 0 });
+    await rollout.reach("stranded");
+    rollout.callers.tamper = () => undefined;
+    rollout.callers.lead();
+    expect(await rollout.finish()).toMatch(/rolling back to job version 0$/);
+  });
+
   test("leaves neither a split nor a baseline behind when another version supersedes it", async () => {
     const rollout = new Rollout();
     await rollout.reach("measuring");
