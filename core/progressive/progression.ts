@@ -287,8 +287,10 @@ export class Progression {
     const { desiredCanaries, desiredBaselines } = this.#sizes(stored);
     const { service } = this.plan;
     const { gate = 0, pausedSinceMs } = this.#canary.state;
+    const preparing = `waiting for healthy instances: ${desiredCanaries} of the new version, ${desiredBaselines} of the baseline`;
+    const lacking = `${preparing}; \`drover job why\` says what holds them up, and \`drover deployment abort\` gives up`;
     const messages: Partial<Record<ProgressivePhase, string>> = {
-      preparing: `waiting for healthy instances: ${desiredCanaries} of the new version, ${desiredBaselines} of the baseline`,
+      preparing,
       shifting:
         count === 0
           ? `no proxy calls ${service}; callers of other namespaces count only if caller_namespaces lists them`
@@ -298,6 +300,7 @@ export class Progression {
       }),
       passed: "every step has passed; the old version stays until all groups and regions are ready",
       admitting: "the canaries are becoming visible to all callers",
+      ...(stored.healthyAllocs < desiredCanaries && { passed: lacking, admitting: lacking }),
       retiring: "the canaries have been promoted, and the old instances are stopping",
     };
     const { steps, message } = this.#state;

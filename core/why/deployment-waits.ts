@@ -25,9 +25,14 @@ export function deploymentWaits(situation: Situation): JobWait[] {
   switch (latest.status) {
     case "successful":
     case "cancelled":
+      return [];
     case "blocked":
     case "unblocking":
-      return [];
+      return situation.groups.flatMap(({ name }) => {
+        const state = deploymentStateOf(latest, name);
+        const hasLostCanary = state?.progressive && isCanarying(state) && state.healthyAllocs < state.desiredCanaries;
+        return hasLostCanary ? canaryWait(situation, state, name) : [];
+      });
     case "failed":
       if (!isIncomplete(situation)) return [];
       return wait(

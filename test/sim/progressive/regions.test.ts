@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import type { Deployment } from "#core/model";
+import type { Deployment, Job } from "#core/model";
+import { explainJob } from "#core/why";
 import { RegionsWorld } from "#test/rollouts";
 import { openMesh, shapeOf } from "./regions.ts";
 
@@ -64,4 +65,21 @@ test("a bad verdict reaches the other regions although the job is stopped during
   await until(() => eu.status() !== "blocked");
   expect([eu.status(), us.status()]).toEqual(["failed", "failed"]);
   expect(us.deployment().statusDescription).toMatch(/^Failed due to web: .* the job was stopped or changed$/);
+});
+
+test("a finished region says that it has lost its canaries, and can be aborted", async () => {
+  const { eu, pass, until } = await afterFirstRegion();
+  eu.callers.tamper = (report) => ({ ...report, healthyOthers: 1 });
+  eu.world.loseNode(3);
+  await until(() => eu.status() === "unblocking");
+  await pass(5);
+  expect(eu.state()?.message).toMatch(/^waiting for healthy instances: .*drover deployment abort/);
+  const { store } = eu.world;
+  const steps = explainJob(store, store.job("default", "web") as Job, { group: undefined, node: undefined }, 0);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  expect(step.value.waits?.map(({ message }) => message).join()).toContain('Group "web" waits for its canaries: 0 of');
+  await eu.callers.driver.obey(eu.deployment().id, "abort", []);
+  await until(() => eu.status() === "failed");
+  expect(eu.deployment().statusDescription).toBe("Deployment was aborted - rolling back to job version 0");
 });
