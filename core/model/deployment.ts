@@ -97,13 +97,18 @@ export function awaitsApproval(deployment: Deployment): boolean {
 
 /** Returns the status description of a running deployment that moves traffic, or undefined if it moves none. */
 export function trafficDescription(taskGroups: Deployment["taskGroups"]): string | undefined {
-  const shares = progressiveStatesOf({ taskGroups })
-    .filter(({ phase }) => phase !== "ended")
-    .map(({ service, canaryPercent, phase }) => {
-      const waits = phase === "waiting" ? " and requires approval" : "";
-      return `${canaryPercent} % of the traffic of ${service}${waits}`;
-    });
-  return shares.length === 0 ? undefined : `Deployment is running with ${shares.join(", ")}`;
+  const open = progressiveStatesOf({ taskGroups }).filter(({ phase }) => phase !== "ended");
+  const shares = open.map(({ service, canaryPercent }) => `${canaryPercent} % of the traffic of ${service}`);
+  const waits = open.some(({ phase }) => phase === "waiting") ? " and requires approval" : "";
+  return shares.length === 0 ? undefined : `Deployment is running with ${shares.join(", ")}${waits}`;
+}
+
+/** Returns the status description for use after "has failed:". A verdict then begins with the name of its service. */
+export function deploymentFailureText(deployment: Deployment): string {
+  const hasVerdict = progressiveStatesOf(deployment).some(({ failure }) => failure !== "");
+  return hasVerdict
+    ? deployment.statusDescription.replace(/^Failed due to /, "service ")
+    : deployment.statusDescription;
 }
 
 export const BLOCKED_DESCRIPTION = "Deployment is complete but waiting for peer region";

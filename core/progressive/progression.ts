@@ -58,6 +58,7 @@ export class Progression {
   readonly #canary: Canary;
   /** The command that opens a gate. */
   readonly #approval: string;
+  readonly #skipping: string;
   /** A new leader ignores the reports until this time, so that every caller can report before any is judged. */
   #listeningUntilMs: number;
   #state: ProgressiveState;
@@ -81,6 +82,7 @@ export class Progression {
     this.#listeningUntilMs = checkpoint === "" ? 0 : nowMs + 3 * reportPauseMs(callers);
     const known = checkpoint === "" ? {} : (JSON.parse(checkpoint) as Partial<CanaryState>);
     this.#approval = `drover deployment approve ${shortId(deployment.id)}`;
+    this.#skipping = `drover deployment skip ${shortId(deployment.id)}`;
     const options = { applyMs: this.plan.maxHoldMs, approval: this.#approval };
     this.#canary = new Canary({ ...startState(this.plan, nowMs), ...known }, options);
     this.take({ type: "begin" }, nowMs);
@@ -285,7 +287,7 @@ export class Progression {
   /** Updates the figures and says what the rollout waits for. */
   #describe({ count, behind }: CallersView, stored: DeploymentState): void {
     const { desiredCanaries, desiredBaselines } = this.#sizes(stored);
-    const { service } = this.plan;
+    const { service, maxHoldMs } = this.plan;
     const { gate = 0, pausedSinceMs } = this.#canary.state;
     const preparing = `waiting for healthy instances: ${desiredCanaries} of the new version, ${desiredBaselines} of the baseline`;
     const lacking = `${preparing}; \`drover job why\` says what holds them up, and \`drover deployment abort\` gives up`;
@@ -293,7 +295,7 @@ export class Progression {
       preparing,
       shifting:
         count === 0
-          ? `no proxy calls ${service}; callers of other namespaces count only if caller_namespaces lists them`
+          ? `no proxy calls ${service}, so the step fails after ${maxHoldMs / 1000} s (max_hold) unless \`${this.#skipping}\` passes it; callers of other namespaces count only if caller_namespaces lists them`
           : `waiting for ${behind[0] ?? "the callers"} to acknowledge the shares`,
       ...(pausedSinceMs === undefined && {
         waiting: `waiting: for approval before ${this.plan.steps[gate]} %: ${this.#approval}`,

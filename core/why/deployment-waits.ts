@@ -2,6 +2,7 @@ import { shortId } from "#core/base";
 import {
   type Deployment,
   type DeploymentState,
+  deploymentFailureText,
   deploymentStateOf,
   isCanarying,
   isDeploymentOf,
@@ -36,7 +37,7 @@ export function deploymentWaits(situation: Situation): JobWait[] {
     case "failed":
       if (!isIncomplete(situation)) return [];
       return wait(
-        `of version ${latest.jobVersion} has failed: ${latest.statusDescription}.`,
+        `of version ${latest.jobVersion} has failed: ${deploymentFailureText(latest)}.`,
         `Change the job, or return to an earlier version with ${jobCommand("job revert", job, " VERSION")}.`,
       );
     case "paused":

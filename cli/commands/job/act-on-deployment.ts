@@ -48,6 +48,9 @@ export async function actOnDeployment(
   const { evalId, revertedJobVersion } = answer.value;
   const reverted = revertedJobVersion === null ? "" : `. Auto-reverted to job version ${revertedJobVersion}`;
   if (done !== undefined) io.out(`Deployment ${JSON.stringify(id)} ${done}${reverted}\n`);
+  // Only a progressive deployment has no evaluation yet, because it fails after its callers have answered.
+  if (endpoint === "deployment.abort" && evalId === "")
+    io.out("The traffic moves back to the old version. Then the deployment fails, and the job is reverted.\n");
   // After `deployment fail`, there is nothing to follow unless the job reverts to another version. Monitoring would
   // only report the requested failure as an error.
   const isOver = ["deployment.fail", "deployment.abort"].includes(endpoint) && revertedJobVersion === null;

@@ -4,6 +4,7 @@ import {
   awaitsApproval,
   awaitsPromotion,
   Deployment,
+  deploymentFailureText,
   hasReverted,
   isDeploymentActive,
 } from "#core/model";
@@ -86,7 +87,7 @@ function interrupted(context: Context): number {
 
 async function finish(context: Context, deployment: Deployment, verbose: boolean): Promise<number> {
   if (deployment.status === "successful") return 0;
-  const reason = `The rollout of version ${deployment.jobVersion} has failed: ${deployment.statusDescription}`;
+  const reason = `The rollout of version ${deployment.jobVersion} has failed: ${deploymentFailureText(deployment)}`;
   const isOwnName = context.program !== product.compatibleName;
   if (isOwnName) context.io.err(`\n${reason}\n`);
   await explain(context, deployment.id, verbose);

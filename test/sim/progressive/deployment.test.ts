@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import {
   awaitsApproval,
   type Deployment,
+  deploymentFailureText,
   type DeploymentState,
   type DeploymentStatus,
   Namespace,
@@ -10,6 +11,7 @@ import {
   ProgressiveQuery,
   type ProgressiveState,
   type TaskGroup,
+  trafficDescription,
 } from "#core/model";
 import { Progression } from "#core/progressive";
 import { empty } from "#core/schema";
@@ -112,6 +114,7 @@ describe("a progressive deployment", () => {
     rollout.callers.tamper = (report) => report;
     expect(await rollout.finish()).toMatch(/^Failed due to api: \d+ of \d+ failed.* - rolling back to job version 0$/);
     expect(rollout.instances).toBe("4 v2");
+    expect(deploymentFailureText(rollout.deployment)).toMatch(/^service api: \d+ of/);
   });
 
   test("holds the last step while answers are slow, because there is no baseline to compare with", async () => {
@@ -226,6 +229,9 @@ describe("a progressive deployment", () => {
     const awaitsBeside = (other: DeploymentState): boolean =>
       awaitsApproval({ ...rollout.deployment, taskGroups: { waiting, other } });
     expect([measuring, waiting, passed].map(awaitsBeside)).toEqual([false, true, true]);
+    expect(trafficDescription({ waiting, other: waiting })).toBe(
+      "Deployment is running with 25 % of the traffic of api, 25 % of the traffic of api and requires approval",
+    );
   });
 
   test("keeps saying how to open a gate while it judges the current share", async () => {
@@ -332,6 +338,7 @@ describe("a progressive deployment", () => {
     for (const percent of [25, 50, 100]) {
       await lone.reach("shifting", percent);
       await lone.pass(1);
+      expect(lone.state?.message).toMatch(/fails after 20 s \(max_hold\) unless `drover deployment skip \w{8}`/);
       expect((await lone.callers.driver.obey(lone.id, "skip", [])).ok).toBe(true);
     }
     expect(await lone.finish()).toBe("Deployment completed successfully");
