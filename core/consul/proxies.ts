@@ -1,5 +1,5 @@
 /** Builds the registrations of the sidecars and gateways of an allocation. */
-import { isHiddenByTrial, type ProxyDefinition, type SidecarDefinition, TRIAL_CHECK } from "#core/mesh";
+import { isHiddenByTrial, isTrialKey, type ProxyDefinition, type SidecarDefinition, TRIAL_CHECK } from "#core/mesh";
 import type { ConsulSidecarService } from "#core/model";
 import { hostAndPort, type RegisteredCheck, type Registration, withoutEmpty } from "./registration.ts";
 
@@ -53,7 +53,7 @@ export function sidecarRegistration(
 
 /**
  * Adds the metadata of a progressive deployment to the registration of a sidecar. A canary or baseline instance also
- * gets a critical check, which keeps ordinary traffic away from it.
+ * gets a critical check, which keeps ordinary traffic away from it. A job cannot set that metadata itself.
  */
 export function withTrial(sidecar: Registration, meta: Registration["Meta"]): Registration {
   const hiding = {
@@ -64,7 +64,8 @@ export function withTrial(sidecar: Registration, meta: Registration["Meta"]): Re
     Status: "critical",
   };
   const checks = isHiddenByTrial(meta) ? [...sidecar.Checks, hiding] : sidecar.Checks;
-  return { ...sidecar, Meta: { ...sidecar.Meta, ...meta }, Checks: checks };
+  const own = Object.entries(sidecar.Meta).filter(([key]) => !isTrialKey(key));
+  return { ...sidecar, Meta: { ...Object.fromEntries(own), ...meta }, Checks: checks };
 }
 
 /** Turns the registration of a service into that of its gateway. */
