@@ -2,6 +2,7 @@ import { err, product, shortId } from "#core/base";
 import { canonicalise } from "#core/jobspec";
 import {
   AllocListStub,
+  deploymentFailureText,
   Job,
   type JobDraft,
   JobRegisterResponse,
@@ -152,7 +153,7 @@ async function explainFailedDeployment(context: Context, id: string, namespace: 
   const latest = await untilAnswered(context, () => latestDeployment(context, id, namespace));
   if (!latest.ok) return fail(context, "Error retrieving deployments: ", latest.failure);
   if (latest.value?.status !== "failed") return 0;
-  const message = `The job has not changed, and its last deployment has failed: ${latest.value.statusDescription}`;
+  const message = `The job has not changed, and its last deployment has failed: ${deploymentFailureText(latest.value)}`;
   const hint = "change the job to start a new deployment; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
 }
