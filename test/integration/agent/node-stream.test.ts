@@ -182,6 +182,9 @@ test("a node that stops responding counts as down, its work moves, and its old t
   });
   const at = first?.NodeName === "one" ? 0 : 1;
   await clients[at]?.kill();
+  // A request that still goes into the broken connection fails with another message.
+  const usage = `${server.address}/v1/client/allocation/${first!.ID}/stats`;
+  await until("the server has lost the connection", async () => (await fetch(usage)).status === 503);
   const unreachable = fetch(logOf(server.address, first!.ID));
   const moved = await until("it runs elsewhere", async () =>
     (await running("mover")).find((alloc) => alloc.NodeName !== first?.NodeName),
