@@ -39,7 +39,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/pipeline/broker.js",
     from: "holder !== undefined && holder !== evaluation.id",
     to: "false",
-    witness: { region: 50 },
+    witness: { region: 64 },
   },
   {
     name: "repeatsFinishedWork",
@@ -138,7 +138,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/consensus/consensus.js",
     from: "this.#snapshots.previousIndex + 1",
     to: "Infinity",
-    witness: { region: 4 },
+    witness: { region: 24 },
   },
   {
     name: "chunksFromStart",
