@@ -147,11 +147,9 @@ describe.skipIf(!isPresent)("a canary with optional parts", () => {
     await expect(world.consul.call("/config/service-splitter/api")).rejects.toThrow("404");
     await expect(world.consul.call("/kv/drover-mesh/mirror/api")).rejects.toThrow("404");
     await until("nothing is mirrored", async () => (await counters("mirror~v2.api")) === undefined, 10_000);
-    expect(posted.map(({ event }) => [event.Event, event.Percent])).toEqual([
-      ["waiting", 0],
-      ["waiting", 50],
-      ["ended", 100],
-    ]);
+    // An event is sent again if this process, which waits for commands synchronously, does not answer in time.
+    const events = new Set(posted.map(({ event }) => `${event.Event} ${event.Percent}`));
+    expect([...events]).toEqual(["waiting 0", "waiting 50", "ended 100"]);
     expect(posted[0]?.authorization).toBe(process.env["PATH"]);
     expect(running.output).not.toContain(process.env["PATH"]);
   });
