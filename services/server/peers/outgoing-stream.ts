@@ -1,7 +1,7 @@
 import { type ClientHttp2Stream, constants } from "node:http2";
 import { Duplex } from "node:stream";
 import { MESSAGE_BYTES_MAX } from "#core/rpc";
-import { framed, MessageReader } from "#server/rpc";
+import { closeCall, framed, MessageReader } from "#server/rpc";
 
 type Done = (error?: Error | null) => void;
 
@@ -52,7 +52,7 @@ export class OutgoingStream extends Duplex {
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    this.#call.close(constants.NGHTTP2_CANCEL);
+    closeCall(this.#call, constants.NGHTTP2_CANCEL);
     // Discard the unread data, because Node would otherwise never release the call.
     this.#call.resume();
     done(error);

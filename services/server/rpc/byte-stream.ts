@@ -2,6 +2,7 @@ import { constants, type ServerHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
+import { closeCall } from "./close-call.ts";
 import { beyond } from "./memory.ts";
 import { framed, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
 
@@ -109,7 +110,7 @@ export class ByteStream extends Duplex {
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    if (!this.#call.closed && !this.#call.writableEnded) this.#call.close(constants.NGHTTP2_CANCEL);
+    if (!this.#call.closed && !this.#call.writableEnded) closeCall(this.#call, constants.NGHTTP2_CANCEL);
     done(error);
   }
 
@@ -158,7 +159,7 @@ export class ByteStream extends Duplex {
     const { code, message } = this.#status;
     this.#call.sendTrailers({ "grpc-status": code, "grpc-message": headerText(message) });
     // Close the call even if the caller is still sending, because nothing reads its messages any more.
-    setImmediate(() => this.#call.close());
+    closeCall(this.#call, constants.NGHTTP2_NO_ERROR);
   }
 
   #closed(): void {

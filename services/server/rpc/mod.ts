@@ -8,3 +8,4 @@ export { RpcServer } from "./rpc-server.ts";
 export { answerDiskCall } from "./disk-call.ts";
 export type { ByteStream } from "./byte-stream.ts";
 export { framed, MessageReader } from "./message-reader.ts";
+export { closeCall } from "./close-call.ts";

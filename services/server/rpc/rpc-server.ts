@@ -4,6 +4,7 @@ import { callerInShare, callerOf, CallerQuota } from "#core/api";
 import { err, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import { methods, OWN_REQUESTS_HEADER, SHARE_HEADER } from "#core/rpc";
 import { ByteStream } from "./byte-stream.ts";
+import { closeCall } from "./close-call.ts";
 import { RpcMemory } from "./memory.ts";
 
 /** A connection that was silent for a whole interval gets a ping. If the other side does not answer, all its streams end. */
@@ -120,7 +121,7 @@ export class RpcServer {
       const share = OWN_REQUESTS_HEADER in headers ? "node" : headers[SHARE_HEADER];
       const caller = method === "http" ? callerInShare(remoteAddress, share) : remoteAddress;
       const stream = ByteStream.accept(call, { remoteAddress: caller, memory, timers, serverRegions });
-      if (stream === undefined) return call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      if (stream === undefined) return closeCall(call, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
     });
   }
