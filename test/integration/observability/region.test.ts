@@ -88,7 +88,10 @@ test("the collector gets the metrics of servers and clients in a valid form", as
   const find = (name: string) => receiver.metrics.findLast((metric) => metric["name"] === name);
   await until("the metrics", () => find("nomad.client.allocs.running") && find("nomad.nomad.job.register"));
   expect(find("nomad.raft.peers")).toMatchObject({ gauge: { dataPoints: [{ asDouble: 2 }] } });
-  expect(find("nomad.nomad.job.register")).toMatchObject({ unit: "ms", summary: { dataPoints: [{ count: "2" }] } });
+  // The latest export may be older than the second registration.
+  await expect
+    .poll(() => find("nomad.nomad.job.register"), { timeout: 30_000 })
+    .toMatchObject({ unit: "ms", summary: { dataPoints: [{ count: "2" }] } });
   expect([receiver.problems, receiver.authorization]).toEqual([[], "Bearer key"]);
   const { Gauges } = await client.call<{ Gauges: { Name: string }[] }>("/v1/metrics");
   expect(Gauges.map(({ Name }) => Name)).toContain("nomad.client.allocations.running");
