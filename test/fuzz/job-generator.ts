@@ -8,6 +8,7 @@ import { jsonText, nativeText, pick, type Term, type Tree } from "./job-syntax.t
 const cookbooks = ["service", "service", "batch", "system", "sysbatch"].flatMap((type) =>
   (["nomad", "consul", "connect"] as const).map((services) => recipesFor({ type, services })),
 );
+cookbooks.push(recipesFor({ type: "service", services: "connect", isProgressive: true }));
 
 const texts = [
   "",
@@ -91,6 +92,7 @@ export class JobGenerator {
 
   #label(type: string, [parent]: readonly Tree[]): string {
     if (type === "task" && parent?.type === "group" && !child(parent, "task")) return "main";
+    if (type === "webhook") return `https://hooks.example/${this.#serial++}`;
     return type === "scaling" ? "cpu" : `${type}${this.#serial++}`;
   }
 
@@ -117,6 +119,7 @@ export class JobGenerator {
 
   #map(type: string, as: "texts" | "textLists" | "free"): Tree {
     const value = (): Term => {
+      if (type === "headers" && as === "texts") return "plain value";
       if (as === "texts") return this.#text();
       return as === "textLists" ? this.#some(() => this.#text()) : { expression: this.#call() };
     };

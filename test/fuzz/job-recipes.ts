@@ -22,6 +22,8 @@ export interface Recipe {
 export interface JobKind {
   readonly type: string;
   readonly services: "nomad" | "consul" | "connect";
+  /** Whether the job may have `progressive` blocks. That needs a service job with `connect` blocks. */
+  readonly isProgressive?: boolean;
 }
 
 const recipe = (common: Variant, ...variants: Variant[]): Recipe => ({ common, variants });
@@ -72,7 +74,7 @@ const placement = {
   ),
   migrate: recipe(health),
   update: recipe(
-    { ...health, "stagger?": ["1s"], "progress_deadline?": ["0s", "1h"] },
+    { ...health, "stagger?": ["1s"], "progress_deadline?": ["0s", "1h"], progressive: [] },
     {},
     { canary: [1, 2], "auto_promote?": [true, false] },
   ),
@@ -260,7 +262,47 @@ function discovery({ services }: JobKind): Record<string, Recipe> {
   };
 }
 
+const progressive = {
+  connect: recipe({ sidecar_service: [1], ...without("native gateway") }),
+  update: recipe({
+    ...health,
+    "stagger?": ["1s"],
+    "progress_deadline?": ["1h"],
+    max_parallel: [1, 2],
+    canary: [1, 2],
+    progressive: [1],
+  }),
+  progressive: recipe({
+    "service?": [""],
+    "steps?": [
+      ["5", "50", "100"],
+      ["0.5", "50", "100"],
+    ],
+    "interval?": ["30s"],
+    "warm_up?": ["0s", "5s"],
+    "max_hold?": ["1h"],
+    "failed_checks?": [0, 2],
+    "max_errors?": [0.5, 3],
+    "max_p99?": ["250ms"],
+    "caller_namespaces?": [["front"]],
+    "gates?": [["50"]],
+    testers: [2, 3],
+    check: [2, 4],
+  }),
+  testers: recipe({ "value?": ["1"] }, { header: ["x-canary"] }, { cookie: ["canary"] }),
+  mirror: recipe({ percent: [0.5, 10] }),
+  "progressive.check": recipe(
+    { "interval?": ["30s"], "timeout?": ["5s"], "failed_checks?": [0, 2] },
+    { prometheus: [1] },
+    { web: [1] },
+  ),
+  prometheus: recipe({ address: ["http://prometheus:9090"], query: ["up"], above: [0.5], "below?": [2] }),
+  web: recipe({ url: ["https://example.com/"], "status?": [204] }),
+  webhook: recipe({ "events?": [["waiting", "ended"]], "timeout?": ["5s"], "retries?": [0, 2] }),
+};
+
 /** Returns the recipes by the type of their block. A key of the form `parent.type` wins over the type alone. */
 export function recipesFor(kind: JobKind): ReadonlyMap<string, Recipe> {
-  return new Map(Object.entries({ ...placement, ...tasks, ...mesh, ...structure(kind), ...discovery(kind) }));
+  const usual = { ...placement, ...tasks, ...mesh, ...structure(kind), ...discovery(kind) };
+  return new Map(Object.entries({ ...usual, ...(kind.isProgressive && progressive) }));
 }
