@@ -1,6 +1,7 @@
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EndpointName } from "#core/api";
+import { messageWithHint } from "#core/base";
 import { type Bundle, redactFreeForm, withoutPayloads } from "#cli/diagnosis";
 import { type Context, follow } from "#cli/shell";
 
@@ -160,8 +161,7 @@ export class Capture {
       if (lines.length > 0) save(lines);
     };
     const followed = await follow(this.#context, path, onChunk, signal);
-    if (!followed.ok)
-      this.#bundle.problems.set(name, [followed.failure.message, followed.failure.hint].filter(Boolean).join("; "));
+    if (!followed.ok) this.#bundle.problems.set(name, messageWithHint(followed.failure));
     else if (rest !== "" && !signal.aborted) save([rest]);
   }
 

@@ -1,4 +1,4 @@
-import { err, failure, type Failure, ok, type Result } from "#core/base";
+import { err, failure, type Failure, messageWithHint, ok, type Result } from "#core/base";
 import { useOfShared } from "#core/fsm";
 import type { AuthorityView, ReplicationStatus } from "#core/model";
 import { describeKey, Journal, sharedKey } from "#core/sharing";
@@ -187,7 +187,7 @@ export class SharedRules {
       follows,
       isHolder,
       hasCopy: Boolean(state?.cursor) && !secrets?.problem,
-      problem: [reason?.message, reason?.hint].filter(Boolean).join("; "),
+      problem: reason ? messageWithHint(reason) : "",
       lastContactNs: contactAtMs === undefined ? null : Math.round(this.#ports.clock.monotonicMs() - contactAtMs) * 1e6,
       followers: isHolder ? this.#source.followers() : null,
     };
