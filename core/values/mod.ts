@@ -30,3 +30,4 @@ export { chooseInstances } from "./rendezvous.ts";
 export { RunningHours } from "./running-hours.ts";
 export { parseBytes } from "./sizes.ts";
 export { addressScope } from "./address-scope.ts";
+export { parseQuantity } from "./quantity.ts";
