@@ -15,6 +15,8 @@ export interface Meter {
   /** This is `Infinity` for an unlimited resource, and 0 for a forbidden one. */
   readonly limit: number;
   readonly amountOf: (resources: Resources, task: Task) => number;
+  /** Whether tasks hold the resource even while they do not run, so that the amounts of all tasks add up. */
+  readonly isHeldThroughout?: boolean;
 }
 
 /** One amount for each meter of a quota, in the order of the meters. */
@@ -39,12 +41,13 @@ export function allowedBy(limit = 0): number {
  * Returns what one allocation of the group is charged on a meter. A job in the pool `all` may run on the nodes of any
  * pool, so it counts in each of them.
  */
-export function measure({ pool, amountOf }: Meter, { nodePool }: Job, group: TaskGroup): number {
+export function measure(meter: Meter, { nodePool }: Job, group: TaskGroup): number {
+  const { pool, amountOf, isHeldThroughout } = meter;
   if (pool !== "" && nodePool !== pool && nodePool !== "all") return 0;
-  return Math.min(
-    QUOTA_AMOUNT_MAX,
-    peakOf(group, (resources, task) => Math.max(0, amountOf(resources, task))),
-  );
+  const amount = isHeldThroughout
+    ? (group.tasks ?? []).reduce((sum, task) => sum + (task.resources ? amountOf(task.resources, task) : 0), 0)
+    : peakOf(group, (resources, task) => Math.max(0, amountOf(resources, task)));
+  return Math.min(QUOTA_AMOUNT_MAX, amount);
 }
 
 function metersIn(pool: string, limits: QuotaAmounts): Meter[] {
@@ -60,9 +63,10 @@ function metersIn(pool: string, limits: QuotaAmounts): Meter[] {
     meter("memory", limits.memoryMb, ({ memoryMb, secretsMb }) => memoryMb + secretsMb),
     meter("memory_max", limits.memoryMaxMb, memoryMaxOf),
     meter("secrets", limits.secretsMb, ({ secretsMb }) => secretsMb),
-    ...(limits.devices ?? []).map(({ name, count }) =>
-      meter(`device ${name}`, count, (resources) => deviceCount(resources, name)),
-    ),
+    ...(limits.devices ?? []).map(({ name, count }) => ({
+      ...meter(`device ${name}`, count, (resources) => deviceCount(resources, name)),
+      isHeldThroughout: true,
+    })),
   ];
 }
 
