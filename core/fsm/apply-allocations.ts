@@ -1,6 +1,13 @@
 import { ok, type Result, UUID_BYTES } from "#core/base";
-import type { AllocationPlacement, AllocationReport, ClientStatus, Job, RescheduleTracker } from "#core/model";
-import { AllocMetric, mustReport, nodeStatuses } from "#core/model";
+import type {
+  AllocationPlacement,
+  AllocationReport,
+  ClientStatus,
+  Job,
+  RescheduleTracker,
+  TaskDevices,
+} from "#core/model";
+import { AllocMetric, mustReport, nodeStatuses, taskDeviceNames } from "#core/model";
 import {
   groupOf,
   isBaselineAt,
@@ -145,6 +152,10 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
     const placement = placementOf(own);
     // Evict first, because the new allocation may need a port that a preempted allocation holds.
     const evicted = evictAll(applying, placement?.preemptedAllocations ?? []);
+    if (placement?.taskDevices && isAnyDeviceHeld(store, nodeSlot, placement.taskDevices)) {
+      refused++;
+      continue;
+    }
     const slot = store.placeAllocation({
       id,
       nameIndex,
@@ -168,6 +179,14 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
   allocations.deployments.drop(deployment);
   allocations.metrics.drop(metric);
   return refused;
+}
+
+/**
+ * The plan check has already ruled this out, but it relies on the stops and evictions of the plan. One of those may have
+ * been refused with an earlier entry.
+ */
+function isAnyDeviceHeld({ nodes }: Store, node: number, taskDevices: readonly TaskDevices[]): boolean {
+  return taskDeviceNames(taskDevices).some((instance) => nodes.heldDevicesAt(node)?.has(instance));
 }
 
 function markCanary(applying: Applying, deploymentId: string, slot: number): void {

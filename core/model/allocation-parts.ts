@@ -4,7 +4,7 @@
  * leave most of these fields empty.
  */
 import { bool, type DraftFields, type InferFields, int, list, map, ref, struct, type Struct, text } from "#core/schema";
-import { AllocatedPortMapping } from "./allocated.ts";
+import { AllocatedDeviceResource, AllocatedPortMapping } from "./allocated.ts";
 import {
   AllocDeploymentStatus,
   AllocNetworkStatus,
@@ -26,6 +26,17 @@ const taskCoresFields = {
 export interface TaskCores extends InferFields<typeof taskCoresFields> {}
 export const TaskCores: Struct<TaskCores, DraftFields<typeof taskCoresFields>> = struct("TaskCores", taskCoresFields);
 
+const taskDevicesFields = {
+  task: text(1),
+  device: ref(2, () => AllocatedDeviceResource),
+};
+/** The instances that serve one `device` block of a task. No other task on the node gets them. */
+export interface TaskDevices extends InferFields<typeof taskDevicesFields> {}
+export const TaskDevices: Struct<TaskDevices, DraftFields<typeof taskDevicesFields>> = struct(
+  "TaskDevices",
+  taskDevicesFields,
+);
+
 const allocationPlacementFields = {
   previousAllocation: text(1),
   networks: list(
@@ -44,6 +55,10 @@ const allocationPlacementFields = {
   ),
   /** True if a task asked for `memory_max` while oversubscription was switched off. */
   ignoresMemoryMax: bool(7),
+  taskDevices: list(
+    200,
+    ref.of(() => TaskDevices),
+  ),
 };
 /**
  * Holds what was assigned to an allocation when it was placed, except what can be derived from its job. It never

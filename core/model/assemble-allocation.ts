@@ -24,7 +24,8 @@ export interface AllocationParts {
 
 /** Assembles an allocation as the API and its node expect it, but without the job. */
 export function assembleAllocation({ job, group, nameIndex, known, ...parts }: AllocationParts): Allocation {
-  const { networks, ports, taskCores, ignoresMemoryMax, ...placement } = parts.placement ?? empty(AllocationPlacement);
+  const { networks, ports, taskCores, taskDevices, ignoresMemoryMax, ...placement } =
+    parts.placement ?? empty(AllocationPlacement);
   const { desiredTransition, ...control } = parts.control ?? empty(AllocationControl);
   // Object spread would take ten times as long as `Object.assign` for an object with so many fields.
   return Object.assign(
@@ -39,7 +40,7 @@ export function assembleAllocation({ job, group, nameIndex, known, ...parts }: A
       jobId: job.id,
       taskGroup: group.name,
       name: allocationName(job.id, group.name, nameIndex),
-      allocatedResources: allocatedResources(group, { networks, ports, taskCores, ignoresMemoryMax }),
+      allocatedResources: allocatedResources(group, { networks, ports, taskCores, taskDevices, ignoresMemoryMax }),
     },
     known,
   );

@@ -1,5 +1,5 @@
 import { empty } from "#core/schema";
-import type { AllocationPlacement, TaskCores } from "./allocation-parts.ts";
+import type { AllocationPlacement, TaskCores, TaskDevices } from "./allocation-parts.ts";
 import type { AllocatedPortMapping, AllocatedResources } from "./allocated.ts";
 import type { TaskGroup } from "./group.ts";
 import type { NetworkResource } from "./network.ts";
@@ -11,10 +11,16 @@ export interface SharedNetworks {
   readonly ports: readonly AllocatedPortMapping[] | null;
 }
 
-/** Returns the resources that an allocation of the group gets: CPU, cores, memory, disk space, networks and ports. */
+/** Returns the resources that an allocation of the group gets: CPU, cores, memory, devices, disk, networks and ports. */
 export function allocatedResources(
   group: TaskGroup,
-  { networks = null, ports = null, taskCores, ignoresMemoryMax = false }: Partial<AllocationPlacement> = {},
+  {
+    networks = null,
+    ports = null,
+    taskCores,
+    taskDevices,
+    ignoresMemoryMax = false,
+  }: Partial<AllocationPlacement> = {},
 ): AllocatedResources {
   const tasks = group.tasks ?? [];
   return {
@@ -24,6 +30,7 @@ export function allocatedResources(
         ofTask(
           task,
           taskCores?.find((each) => each.task === task.name),
+          taskDevices?.filter((each) => each.task === task.name),
           ignoresMemoryMax,
         ),
       ]),
@@ -37,6 +44,7 @@ export function allocatedResources(
 function ofTask(
   { resources }: Task,
   cores: TaskCores | undefined,
+  devices: readonly TaskDevices[] | undefined,
   ignoresMemoryMax: boolean,
 ): NonNullable<AllocatedResources["tasks"]>[string] {
   return {
@@ -46,7 +54,7 @@ function ofTask(
       memoryMaxMb: ignoresMemoryMax ? 0 : (resources?.memoryMaxMb ?? 0),
     },
     networks: null,
-    devices: null,
+    devices: devices?.length ? devices.map(({ device }) => device) : null,
   };
 }
 

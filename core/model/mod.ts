@@ -374,8 +374,16 @@ export {
   AllocationDetails,
   AllocationPlacement,
   TaskCores,
+  type TaskDevices,
   AllocationTransition,
 } from "./allocation-parts.ts";
+export {
+  deviceAttributeText,
+  deviceInstanceName,
+  deviceModelName,
+  deviceValueText,
+  taskDeviceNames,
+} from "./device-names.ts";
 export { allocatedResources, legacyResources, type SharedNetworks } from "./group-resources.ts";
 export { allocationName, type AllocationParts, assembleAllocation } from "./assemble-allocation.ts";
 export {

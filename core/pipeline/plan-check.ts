@@ -1,4 +1,4 @@
-import { codeOf, nodeEligibilities, nodeStatuses } from "#core/model";
+import { codeOf, deviceInstanceName, type Node, nodeEligibilities, nodeStatuses } from "#core/model";
 import {
   type Decision,
   exceededQuota,
@@ -114,7 +114,8 @@ function checkPart(store: Store, part: PlanPart, changes: UsageChanges, refused:
 
 function refuse(store: Store, changes: UsageChanges, node: number, usage: Usage): string | undefined {
   const { columns } = store.nodes;
-  if (store.nodes.at(node) === undefined) return "node does not exist";
+  const row = store.nodes.at(node);
+  if (row === undefined) return "node does not exist";
   if (columns.status.get(node) !== READY) return "node is not ready";
   if (columns.eligibility.get(node) !== ELIGIBLE) return "node is not eligible";
   const dimension = changes.lacks(node, usage);
@@ -122,5 +123,16 @@ function refuse(store: Store, changes: UsageChanges, node: number, usage: Usage)
   const port = usage.ports.find((each) => changes.isPortTaken(node, each));
   if (port) return `network: port ${port.value} is taken`;
   const core = usage.cores?.find((each) => changes.isCoreTaken(node, each));
-  return core === undefined ? undefined : `core ${core} is taken`;
+  if (core !== undefined) return `core ${core} is taken`;
+  const taken = usage.devices?.find((each) => changes.isDeviceTaken(node, each));
+  return taken === undefined ? usage.devices && refuseUnhealthy(row, usage.devices) : `device ${taken} is taken`;
+}
+
+/** Finds an instance that has failed or disappeared while the plan was being made. */
+function refuseUnhealthy({ nodeResources }: Node, instances: readonly string[]): string | undefined {
+  const unconfirmed = new Set(instances);
+  for (const model of nodeResources?.devices ?? [])
+    for (const { id, healthy } of model.instances ?? []) if (healthy) unconfirmed.delete(deviceInstanceName(model, id));
+  const [first] = unconfirmed;
+  return first && `device ${first} is not healthy`;
 }

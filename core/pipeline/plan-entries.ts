@@ -70,10 +70,10 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
 
 /**
  * Returns the number of rows that a placement changes. Each preempted allocation counts twice, because its job may also
- * get an evaluation.
+ * get an evaluation. Device instances count too, because their ids could otherwise make an entry too large.
  */
-function changesFor({ preempted }: GroupPlacements["placements"][number]): number {
-  return 1 + 2 * (preempted?.length ?? 0);
+function changesFor({ preempted, usage }: GroupPlacements["placements"][number]): number {
+  return 1 + 2 * (preempted?.length ?? 0) + Math.floor((usage.devices?.length ?? 0) / 2);
 }
 
 /**

@@ -14,6 +14,7 @@ export function canStay(slot: number, fit: Fit, { store, changes, collisions, jo
   if (row && !fit.earlierProperties.allows(version, row)) return false;
   const isTaken =
     usage.ports.some((port) => changes.isPortClaimed(node, port)) ||
-    usage.cores?.some((core) => changes.isCoreTaken(node, core));
+    usage.cores?.some((core) => changes.isCoreTaken(node, core)) ||
+    usage.devices?.some((instance) => changes.isDeviceTaken(node, instance));
   return !isTaken && changes.lacks(node, usage) === undefined;
 }

@@ -1,13 +1,13 @@
 import { crc32c, utf8Encode } from "#core/base";
-import type { Node } from "#core/model";
+import { deviceAttributeText, deviceModelName, type Node, type NodeDeviceResource } from "#core/model";
 
 const UNIQUE = "unique.";
 const SECOND_SEED = 0x9e3779b9;
 
 /**
  * Returns a hash of the working drivers of a node and of everything that constraints can ask for, except what is unique
- * to the node: its addresses, and the attributes and metadata whose name contains `unique.`. Nodes with the same class
- * can run the same groups, so the scheduler has to check only one of them.
+ * to the node: its addresses, the ids and health of its devices, and the attributes and metadata whose name contains
+ * `unique.`. Nodes with the same class can run the same groups, so the scheduler has to check only one of them.
  */
 export function computedClassOf(node: Node): string {
   const parts = [node.datacenter, node.nodeClass, node.nodePool];
@@ -17,11 +17,16 @@ export function computedClassOf(node: Node): string {
     }
     parts.push("");
   }
-  for (const device of node.nodeResources?.devices ?? []) parts.push(`${device.vendor}/${device.type}/${device.name}`);
+  for (const model of node.nodeResources?.devices ?? []) parts.push(deviceFacts(model));
   const working = Object.entries(node.drivers ?? {}).filter(([, driver]) => driver?.detected && driver.healthy);
   for (const name of working.map(([each]) => each).sort()) parts.push(`driver ${name}`);
   const bytes = utf8Encode(parts.join("\u0000"));
   return `v1:${(BigInt(crc32c(bytes)) << 32n) | BigInt(crc32c(bytes, SECOND_SEED))}`;
+}
+
+function deviceFacts(model: NodeDeviceResource): string {
+  const attributes = Object.entries(model.attributes ?? {}).map(([key, each]) => `${key}=${deviceAttributeText(each)}`);
+  return JSON.stringify([deviceModelName(model), model.instances?.length ?? 0, attributes.sort()]);
 }
 
 /** Whether a constraint's target differs between nodes of the same class. */

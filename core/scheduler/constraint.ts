@@ -71,14 +71,19 @@ export class TextSearch {
   }
 }
 
+export type Search = Pick<TextSearch, "hasPattern" | "hasWords">;
+
 /**
  * Whether a node meets a constraint. `distinct_hosts` and `distinct_property` are handled elsewhere, because they
  * depend on allocations.
  */
-export function meets(node: Node, constraint: Constraint, search: TextSearch): boolean {
-  const left = resolveTarget(node, constraint.lTarget);
-  const right = resolveTarget(node, constraint.rTarget);
-  switch (constraint.operand) {
+export function meets(node: Node, { lTarget, operand, rTarget }: Constraint, search: TextSearch): boolean {
+  return holds(operand, resolveTarget(node, lTarget), resolveTarget(node, rTarget), search);
+}
+
+/** Applies an operator to two values, each of which may be missing. */
+export function holds(operand: string, left: string | undefined, right: string | undefined, search: Search): boolean {
+  switch (operand) {
     case "!=":
     case "not":
       return left !== right;
@@ -88,10 +93,10 @@ export function meets(node: Node, constraint: Constraint, search: TextSearch): b
     case "is_not_set":
       return left === undefined;
   }
-  return left !== undefined && right !== undefined && compares(constraint.operand, left, right, search);
+  return left !== undefined && right !== undefined && compares(operand, left, right, search);
 }
 
-function compares(operand: string, left: string, right: string, search: TextSearch): boolean {
+function compares(operand: string, left: string, right: string, search: Search): boolean {
   switch (operand) {
     case "=":
     case "==":
@@ -134,7 +139,7 @@ function order(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-function words(list: string): string[] {
+export function words(list: string): string[] {
   return list.split(",").map((word) => word.trim());
 }
 

@@ -1,6 +1,7 @@
 import { type Constraint, ENVOY_DRIVER, type Job, type Node, takesAnyEnvoy, type TaskGroup } from "#core/model";
 import { escapesClass } from "./computed-class.ts";
 import { constraintText, meets, type TextSearch } from "./constraint.ts";
+import { DeviceNeeds, MISSING_DEVICES } from "./devices.ts";
 import { NetworkNeeds } from "./networks.ts";
 
 const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
@@ -8,13 +9,11 @@ const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
 export const ANY_ENVOY = `docker or ${ENVOY_DRIVER}`;
 export const INELIGIBLE_CLASS = "computed class ineligible";
 
-/** Everything about a node that keeps it from running a group, however much room it has. */
+/** The constraints and drivers that keep a node from running a group, however much room it has. */
 export interface Unmet {
   readonly constraints: readonly Constraint[];
   /** The names of the drivers that the node does not have, or that do not work there. */
   readonly drivers: readonly string[];
-  /** The names of the requested devices that the node does not have at all. */
-  readonly devices: readonly string[];
 }
 
 /**
@@ -23,10 +22,11 @@ export interface Unmet {
  */
 export class Feasibility {
   readonly networks: NetworkNeeds;
+  /** Undefined if the group asks for no devices. */
+  readonly devices: DeviceNeeds | undefined;
   readonly #doNetworksEscape: boolean;
   readonly #search: TextSearch;
   readonly #drivers: readonly string[];
-  readonly #devices: readonly string[];
   readonly #shared: readonly Constraint[];
   readonly #escaping: readonly Constraint[];
   readonly #byClass = new Map<string, boolean>();
@@ -40,9 +40,7 @@ export class Feasibility {
     this.networks = new NetworkNeeds(group.networks?.[0]);
     this.#doNetworksEscape = this.networks.hostNetworks.some(escapesClass);
     this.#drivers = [...new Set((group.tasks ?? []).map((task) => (takesAnyEnvoy(task) ? ANY_ENVOY : task.driver)))];
-    this.#devices = [
-      ...new Set((group.tasks ?? []).flatMap((task) => task.resources?.devices ?? []).map(({ name }) => name)),
-    ];
+    this.devices = DeviceNeeds.of(group, search);
     this.#shared = constraints.filter((constraint) => !escapes(constraint));
     this.#escaping = constraints.filter(escapes);
   }
@@ -52,7 +50,7 @@ export class Feasibility {
    * evaluation.
    */
   get escapesClass(): boolean {
-    return this.#escaping.length > 0 || this.#doNetworksEscape;
+    return this.#escaping.length > 0 || this.#doNetworksEscape || this.devices?.escapesClass === true;
   }
 
   /** The classes that were checked, and whether they can run the group. */
@@ -71,17 +69,17 @@ export class Feasibility {
     }
     if (!this.escapesClass) return undefined;
     const unmet = this.#escaping.find((constraint) => !meets(node, constraint, this.#search));
-    return unmet ? constraintText(unmet) : this.networks.refuse(node);
+    if (unmet) return constraintText(unmet);
+    return this.devices?.escapesClass && !this.devices.suits(node) ? MISSING_DEVICES : this.networks.refuse(node);
   }
 
-  /** Returns all constraints, drivers and devices that rule out the node. In contrast, `refuse` stops at the first. */
+  /** Returns all constraints and drivers that rule out the node. In contrast, `refuse` stops at the first. */
   unmetBy(node: Node): Unmet {
     const isUnmet = (constraint: Constraint): boolean => !meets(node, constraint, this.#search);
     let shared = this.#unmetByClass.get(node.computedClass);
     if (!shared) {
       const drivers = this.#drivers.filter((driver) => lacksDriver(node, driver));
-      const devices = this.#devices.filter((device) => lacksDevice(node, device));
-      shared = { constraints: this.#shared.filter(isUnmet), drivers, devices };
+      shared = { constraints: this.#shared.filter(isUnmet), drivers };
       this.#unmetByClass.set(node.computedClass, shared);
     }
     const own = this.#escaping.filter(isUnmet);
@@ -91,7 +89,7 @@ export class Feasibility {
   #refuseClass(node: Node): string | undefined {
     const unmet = this.#shared.find((constraint) => !meets(node, constraint, this.#search));
     if (unmet) return constraintText(unmet);
-    if (this.#devices.some((device) => lacksDevice(node, device))) return "missing devices";
+    if (this.devices?.escapesClass === false && !this.devices.suits(node)) return MISSING_DEVICES;
     if (this.#drivers.some((driver) => lacksDriver(node, driver))) return "missing drivers";
     return this.#doNetworksEscape ? undefined : this.networks.refuse(node);
   }
@@ -107,13 +105,6 @@ function lacksDriver(node: Node, name: string): boolean {
   const { drivers } = node;
   const info = drivers && Object.hasOwn(drivers, name) ? drivers[name] : undefined;
   return !(info?.detected && info.healthy);
-}
-
-/** Whether the node has no such device. `wanted` has the form `type`, `vendor/type` or `vendor/type/model`. */
-function lacksDevice({ nodeResources }: Node, wanted: string): boolean {
-  return !nodeResources?.devices?.some(({ vendor, type, name }) =>
-    [type, `${vendor}/${type}`, `${vendor}/${type}/${name}`].includes(wanted),
-  );
 }
 
 export function constraintsOf(job: Job, group: TaskGroup): readonly Constraint[] {

@@ -1,9 +1,18 @@
-import type { Job, Node, SharedNetworks, TaskCores, TaskGroup } from "#core/model";
-import { type FreeShares, type NodeScores, type Store, type Usage, type UsageChanges, withCores } from "#core/store";
+import type { Job, Node, SharedNetworks, TaskCores, TaskDevices, TaskGroup } from "#core/model";
+import {
+  type FreeShares,
+  type NodeScores,
+  type Store,
+  type Usage,
+  type UsageChanges,
+  withCores,
+  withDevices,
+} from "#core/store";
 import { Affinities } from "./affinity.ts";
 import { type Ask, askOf, shortageOn, usageOn } from "./ask.ts";
 import type { TextSearch } from "./constraint.ts";
 import { assignCores } from "./cores.ts";
+import { type DeviceNeeds, freeAfter } from "./devices.ts";
 import { DistinctProperties, EarlierProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
 import { isMemoryMaxDenied } from "./pool-settings.ts";
@@ -45,6 +54,7 @@ export type Refusal =
 export interface Given {
   readonly shared: SharedNetworks;
   readonly cores: readonly TaskCores[];
+  readonly devices: readonly TaskDevices[] | null;
   readonly usage: Usage;
 }
 
@@ -53,6 +63,8 @@ export class Fit {
   readonly ask: Ask;
   readonly feasibility: Feasibility;
   readonly volumes: VolumeNeeds;
+  /** Undefined if the group asks for no devices. */
+  readonly devices: DeviceNeeds | undefined;
   /** The ports that the group needs on every node. */
   readonly staticPorts: ReadonlySet<number>;
   readonly spreads: Spreads;
@@ -69,6 +81,8 @@ export class Fit {
   readonly #distinct: "job" | "group" | undefined;
   readonly #properties: DistinctProperties;
   readonly #affinities: Affinities;
+  /** The same as `devices`, but undefined if they have no affinities. */
+  readonly #scoredDevices: DeviceNeeds | undefined;
   readonly #lists: ScoreLists;
   readonly #free: FreeShares = { cpu: 0, memory: 0 };
   #earlierProperties: EarlierProperties | undefined;
@@ -83,6 +97,8 @@ export class Fit {
     this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
+    this.devices = this.feasibility.devices;
+    this.#scoredDevices = this.devices?.hasAffinities ? this.devices : undefined;
     this.isDecidedByClass = !this.feasibility.escapesClass && this.volumes.isEmpty;
     this.ignoresMemoryMax = isMemoryMaxDenied(context.store, job, group);
     this.#context = context;
@@ -95,7 +111,7 @@ export class Fit {
       : new DistinctProperties(job, group, store, { job: jobNodes, group: collisions });
     this.#affinities = new Affinities(job, group, store, search);
     this.spreads = previous?.spreads ?? new Spreads(job, group, store, collisions);
-    this.isKeptEven = this.spreads.isEven && this.#affinities.isEmpty;
+    this.isKeptEven = this.spreads.isEven && this.#affinities.isEmpty && !this.#scoredDevices;
   }
 
   get earlierProperties(): EarlierProperties {
@@ -131,7 +147,7 @@ export class Fit {
     if (node === undefined) return GONE;
     const filtered = this.refuseProperty(node);
     if (filtered !== undefined) return { kind: "filtered", reason: filtered };
-    const reason = shortageOn(this.ask, node, slot, this.#context.changes);
+    const reason = this.#shortageOn(node, slot, this.#context.changes);
     return reason === undefined ? undefined : { kind: "exhausted", reason };
   }
 
@@ -151,7 +167,13 @@ export class Fit {
   /** Whether the node would have room and ports after `changes`, which include those of the plan. */
   fitsInto(slot: number, changes: UsageChanges): boolean {
     const node = this.#nodeAt(slot);
-    return node !== undefined && !shortageOn(this.ask, node, slot, changes) && this.hasPorts(slot, changes);
+    return node !== undefined && !this.#shortageOn(node, slot, changes) && this.hasPorts(slot, changes);
+  }
+
+  #shortageOn(node: Node, slot: number, changes: UsageChanges): string | undefined {
+    const shortage = shortageOn(this.ask, node, slot, changes);
+    if (shortage !== undefined || this.devices === undefined) return shortage;
+    return this.devices.fits(node, freeAfter(changes, slot)) ? undefined : this.devices.dimension;
   }
 
   hasPorts(slot: number, changes: UsageChanges): boolean {
@@ -159,7 +181,7 @@ export class Fit {
   }
 
   /**
-   * Reserves ports and resources for an allocation on the node. Returns a refusal if a port or core is not available.
+   * Reserves ports and resources for an allocation on the node. Returns a refusal if a port, core or device is taken.
    */
   give(slot: number): Given | Refusal {
     const { changes, collisions, jobNodes } = this.#context;
@@ -168,15 +190,17 @@ export class Fit {
     if (!ports.ok) return { kind: "exhausted", reason: ports.dimension };
     const cores = assignCores(node, this.ask.cores, (core) => changes.isCoreTaken(slot, core));
     if (!cores) return { kind: "exhausted", reason: "cores" };
+    const devices = this.devices ? this.devices.assign(node, freeAfter(changes, slot)) : null;
+    if (devices === undefined) return { kind: "exhausted", reason: (this.devices as DeviceNeeds).dimension };
     const known = ports.ports.length === 0 ? this.ask.usage : withPorts(this.ask.usage, ports.ports);
-    const usage = withCores(known, cores);
+    const usage = withDevices(withCores(known, cores), devices);
     changes.take(slot, usage);
     collisions.set(slot, (collisions.get(slot) ?? 0) + 1);
     jobNodes.set(slot, (jobNodes.get(slot) ?? 0) + 1);
     this.#properties.add(node);
     this.#earlierProperties?.add(node, 1);
     this.spreads.add(slot);
-    return { shared: ports.shared, cores, usage };
+    return { shared: ports.shared, cores, devices, usage };
   }
 
   /** Tells the `distinct` constraints that an existing allocation of the group leaves a node (-1), or stays after all (1). */
@@ -207,7 +231,12 @@ export class Fit {
     let sum = packing + this.#antiAffinity(slot);
     if (penalties.has(slot)) sum += PENALTY;
     if (!this.#affinities.isEmpty) sum += this.#affinities.scoreAt(slot);
-    return sum;
+    return sum + (this.#deviceScore(slot) ?? 0);
+  }
+
+  #deviceScore(slot: number): number | undefined {
+    const node = this.#scoredDevices && this.#nodeAt(slot);
+    return node && this.#scoredDevices?.score(node, freeAfter(this.#context.changes, slot));
   }
 
   /** Returns the score of `rank` with the boost of spreads. */
@@ -219,6 +248,7 @@ export class Fit {
   termsAt(slot: number, penalties = noPenalties): number {
     const { collisions } = this.#context;
     let terms = this.#affinities.isEmpty ? 1 : 2;
+    if (this.#scoredDevices) terms++;
     if (collisions.size > 0 && collisions.has(slot)) terms++;
     if (penalties.size > 0 && penalties.has(slot)) terms++;
     return terms;
@@ -233,6 +263,7 @@ export class Fit {
       antiAffinity: this.#antiAffinity(slot),
       hasPenalty: penalties.size > 0 && penalties.has(slot),
       affinity: this.#affinities.isEmpty ? undefined : this.#affinities.scoreAt(slot),
+      devices: this.#deviceScore(slot),
       boost: this.spreads.boostAt(slot),
     });
     return { node: slot, scores };

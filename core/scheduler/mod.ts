@@ -6,6 +6,7 @@ export { blockedEvaluation } from "./blocked.ts";
 export { computedClassOf } from "./computed-class.ts";
 export { constraintText, meets, TextSearch } from "./constraint.ts";
 export { couldTake } from "./could-take.ts";
+export type { BusyDevice, MissingDevice } from "./devices.ts";
 export { type Obstacle, Prospects, type Shortage } from "./obstacles.ts";
 export { allowsOversubscription, allowsCluster, allowsPool } from "./pool-settings.ts";
 export { runningDescription } from "./rollout.ts";

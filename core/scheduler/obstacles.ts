@@ -3,6 +3,7 @@ import { rowKey, type Store, UsageChanges } from "#core/store";
 import { Candidacy } from "./candidates.ts";
 import { resolveTarget, TextSearch } from "./constraint.ts";
 import { freeCores } from "./cores.ts";
+import { type BusyDevice, freeAfter, type MissingDevice } from "./devices.ts";
 import { Fit, type FitContext } from "./fit.ts";
 import type { MissingNetwork } from "./networks.ts";
 import { assignPorts } from "./ports.ts";
@@ -11,7 +12,7 @@ import { covers } from "./system.ts";
 import { evictablePriority, mayEvict } from "./victims.ts";
 import type { VolumeFault } from "./volumes.ts";
 
-/** The maximum number of unmet constraints, and of missing devices, that are listed for one node. */
+/** The maximum number of unmet constraints that are listed for one node. */
 const CONSTRAINTS_MAX = 20;
 
 /** A resource that a node is short of. All numbers are in the unit of the resource. */
@@ -33,7 +34,8 @@ export type Obstacle =
       readonly actual: string | undefined;
     }
   | { readonly kind: "driver"; readonly driver: string }
-  | { readonly kind: "device"; readonly device: string }
+  | MissingDevice
+  | BusyDevice
   | { readonly kind: "distinct-hosts" }
   | { readonly kind: "distinct-property"; readonly text: string }
   | { readonly kind: "volume"; readonly fault: VolumeFault }
@@ -190,13 +192,19 @@ export class Prospects {
       { kind: "memory", missing: missing.memoryMib, needed: needed.memoryMib, total: columns.memoryMib.get(slot) },
       { kind: "disk", missing: missing.diskMib, needed: needed.diskMib, total: columns.diskMib.get(slot) },
     ];
-    return [...shortages.filter((each) => each.missing > 0), ...missingPorts(fit, slot, node, changes)];
+    const busy = fit.devices?.busyOn(node, freeAfter(changes, slot));
+    return [
+      ...shortages.filter((each) => each.missing > 0),
+      ...(busy ? [busy] : []),
+      ...missingPorts(fit, slot, node, changes),
+    ];
   }
 }
 
 /** Returns the reasons for which the node could not run the group even if it were empty. */
 function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
-  const { constraints, drivers, devices } = fit.feasibility.unmetBy(node);
+  const { constraints, drivers } = fit.feasibility.unmetBy(node);
+  const device = fit.devices?.missingOn(node);
   const fault = fit.volumes.faultOn(node);
   const property = fit.refuseProperty(node);
   const network = fit.feasibility.networks.missingOn(node);
@@ -213,7 +221,7 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
         actual: resolveTarget(node, constraint.lTarget),
       }),
     ),
-    ...devices.slice(0, CONSTRAINTS_MAX).map((device): Obstacle => ({ kind: "device", device })),
+    ...(device ? [device] : []),
     ...drivers.map((driver): Obstacle => ({ kind: "driver", driver })),
     ...(network ? [network] : []),
     ...(fault ? [{ kind: "volume", fault } as const] : []),

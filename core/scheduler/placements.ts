@@ -1,5 +1,6 @@
-import type { AllocationPlacement, AllocMetric, Job, TaskGroup } from "#core/model";
-import type { NodeScores, Usage } from "#core/store";
+import type { AllocationPlacement, AllocMetric, Job, RescheduleTracker, TaskGroup } from "#core/model";
+import type { NodeScores, Store, Usage } from "#core/store";
+import type { Fit, Given } from "./fit.ts";
 
 export interface Place {
   readonly nameIndex: number;
@@ -30,4 +31,26 @@ export interface GroupPlacements {
   /** The metric of the first placement. The metrics of the others are almost the same, apart from their scores. */
   readonly metric: AllocMetric;
   readonly placements: readonly PlannedPlacement[];
+}
+
+/** Returns the data that belongs only to a new allocation, or null if there is none. */
+export function placementFor(
+  { allocations }: Store,
+  { ignoresMemoryMax }: Fit,
+  { shared, cores, devices, preempted = [] }: Given & Pick<PlannedPlacement, "preempted">,
+  previous: number | undefined,
+  rescheduleTracker: RescheduleTracker | null = null,
+): AllocationPlacement | null {
+  const isPlain = shared.networks === null && cores.length === 0 && devices === null && previous === undefined;
+  if (isPlain && preempted.length === 0 && !ignoresMemoryMax) return null;
+  return {
+    networks: shared.networks,
+    ports: shared.ports,
+    taskCores: cores.length === 0 ? null : cores,
+    taskDevices: devices,
+    previousAllocation: previous === undefined ? "" : allocations.idAt(previous),
+    rescheduleTracker,
+    preemptedAllocations: preempted.length === 0 ? null : preempted.map((slot) => allocations.idAt(slot)),
+    ignoresMemoryMax,
+  };
 }

@@ -99,7 +99,7 @@ export class Placer {
       }
       this.#reported = penalties.size === 0 ? scores : [];
       this.#lookAgain(node);
-      return { shared: given.shared, cores: given.cores, usage: given.usage, node, scores };
+      return { shared: given.shared, cores: given.cores, devices: given.devices, usage: given.usage, node, scores };
     }
     return undefined;
   }

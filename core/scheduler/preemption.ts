@@ -2,6 +2,7 @@ import { assert, slicesWithin } from "#core/base";
 import { AllocListStub, type Job } from "#core/model";
 import { type GroupVersion, type NodeScores, readAllocationStub, type Store, type UsageChanges } from "#core/store";
 import { encodeBinary } from "#core/wire";
+import type { DeviceNeeds } from "./devices.ts";
 import { type Fit, type Given, noPenalties } from "./fit.ts";
 import { ScoreHeap } from "./score-heap.ts";
 import { chooseVictims, type Victim, type VictimContext } from "./victims.ts";
@@ -80,12 +81,27 @@ export class Preemptions {
    */
   estimate(node: number, fit: Fit): number | undefined {
     const missing = this.#changes.shortage(node, fit.usageOn(node));
-    const highest = this.#store.nodes.prioritySumsAt(node).enoughAt(this.#priorityMax, missing);
-    if (highest === undefined) return undefined;
+    const forRoom = this.#store.nodes.prioritySumsAt(node).enoughAt(this.#priorityMax, missing);
+    const forDevices = fit.devices ? this.#enoughDevicesAt(node, fit.devices) : 0;
+    if (forRoom === undefined || forDevices === undefined) return undefined;
+    const highest = Math.max(forRoom, forDevices);
     // Earlier evictions may have made more room than was needed.
     if (highest === 0 && fit.fitsInto(node, this.#changes)) return FREE_BONUS + fit.rankWithBoost(node, noPenalties);
     const terms = fit.termsAt(node) + (fit.hasSpreads ? 1 : 0);
     return (fit.rankWithBoost(node, noPenalties) * terms + preemptionScore(highest, highest)) / (terms + 1);
+  }
+
+  /** Returns the lowest priority up to which evictions would free enough devices, or 0 if enough are free. */
+  #enoughDevicesAt(slot: number, devices: DeviceNeeds): number | undefined {
+    const [node, held] = [this.#store.nodes.at(slot), this.#store.nodes.heldDevicesAt(slot)];
+    if (!node) return undefined;
+    const isFreeAt = (priority: number, instance: string): boolean =>
+      !this.#changes.isDeviceTaken(slot, instance) ||
+      (!this.#changes.isClaimed(slot, instance) && (held?.get(instance) ?? 0) <= priority);
+    return [0, ...new Set(held?.values())]
+      .filter((priority) => priority <= this.#priorityMax)
+      .sort((one, other) => one - other)
+      .find((priority) => devices.fits(node, (instance) => isFreeAt(priority, instance)));
   }
 
   /** Places an allocation on this node, and evicts what is in its way. Returns undefined if that is not possible. */

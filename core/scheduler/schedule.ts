@@ -20,10 +20,10 @@ import { canStay } from "./can-stay.ts";
 import { candidateSlots } from "./candidates.ts";
 import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
-import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
+import { Fit, type FitContext, noPenalties } from "./fit.ts";
 import { placingOrder } from "./group-order.ts";
 import { withoutExhausted } from "./metric.ts";
-import type { GroupPlacements, Place, PlannedPlacement } from "./placements.ts";
+import { type GroupPlacements, type Place, placementFor, type PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
 import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
@@ -361,7 +361,7 @@ class Scheduling {
       replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
       keep: (slot, fit) => this.#keep(slot, fit, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
-      placementOf: (fit, given, previous) => this.#placementOf(fit, given, previous),
+      placementOf: (fit, given, previous) => placementFor(this.#store, fit, given, previous),
       add: (placed) => this.#placed.push(placed),
       noteFeasibility: (fit) => this.#noteFeasibility(fit),
     });
@@ -428,7 +428,7 @@ class Scheduling {
         found = yield* evicting.place(penalties);
       }
       const placements = found && "preempted" in found ? forced : free;
-      if (found) placements.push(planned(found, nameIndex, this.#placementOf(fit, found, previous, tracker)));
+      if (found) placements.push(planned(found, nameIndex, placementFor(this.#store, fit, found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
         this.#quota?.refund(batch);
@@ -462,30 +462,6 @@ class Scheduling {
     if (tracker === null) return noPenalties;
     const nodes = (tracker.events ?? []).toReversed().map(({ prevNodeId }) => this.#store.nodes.slotOf(prevNodeId));
     return new Set(nodes.filter((node) => node !== undefined));
-  }
-
-  #placementOf(
-    { ignoresMemoryMax }: Fit,
-    { shared, cores, preempted = [] }: Given & Pick<PlannedPlacement, "preempted">,
-    previous: number | undefined,
-    rescheduleTracker: RescheduleTracker | null = null,
-  ): AllocationPlacement | null {
-    const isPlain = shared.networks === null && cores.length === 0 && previous === undefined;
-    if (isPlain && preempted.length === 0 && !ignoresMemoryMax) return null;
-    const { allocations } = this.#store;
-    const previousAllocation = previous === undefined ? "" : allocations.idAt(previous);
-    const preemptedAllocations = preempted.length === 0 ? null : preempted.map((slot) => allocations.idAt(slot));
-    const taskCores = cores.length === 0 ? null : cores;
-    const { networks, ports } = shared;
-    return {
-      networks,
-      ports,
-      taskCores,
-      previousAllocation,
-      rescheduleTracker,
-      preemptedAllocations,
-      ignoresMemoryMax,
-    };
   }
 }
 

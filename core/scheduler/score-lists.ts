@@ -10,6 +10,7 @@ export interface ScoreInput {
   readonly antiAffinity: number;
   readonly hasPenalty: boolean;
   readonly affinity: number | undefined;
+  readonly devices: number | undefined;
   readonly boost: number;
 }
 
@@ -28,11 +29,12 @@ export class ScoreLists {
 
   of(input: ScoreInput): NodeScores["scores"] {
     if (this.#lastInput && isSame(this.#lastInput, input)) return this.#lastList;
-    const { freeCpu, freeMemory, antiAffinity, hasPenalty, affinity, boost } = input;
+    const { freeCpu, freeMemory, antiAffinity, hasPenalty, affinity, devices, boost } = input;
     const scores: (readonly [ScoreName, number])[] = [["binpack", exactFit(freeCpu, freeMemory, this.#algorithm)]];
     if (antiAffinity !== 0) scores.push(["job-anti-affinity", antiAffinity]);
     if (hasPenalty) scores.push(["node-reschedule-penalty", PENALTY]);
     if (affinity !== undefined) scores.push(["node-affinity", affinity]);
+    if (devices !== undefined) scores.push(["devices", devices]);
     if (boost !== 0) scores.push(["allocation-spread", boost]);
     this.#lastInput = input;
     // Keep a copy to save memory. Unlike an array that has grown by `push`, a copy has no spare capacity.
@@ -47,6 +49,7 @@ function isSame(one: ScoreInput, other: ScoreInput): boolean {
     one.antiAffinity === other.antiAffinity &&
     one.hasPenalty === other.hasPenalty &&
     one.affinity === other.affinity &&
+    one.devices === other.devices &&
     one.boost === other.boost
   );
 }

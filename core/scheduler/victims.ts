@@ -1,5 +1,6 @@
 import { defaultSchedulerConfiguration, type Job } from "#core/model";
 import { type GroupVersion, type Store, type Usage, UsageChanges } from "#core/store";
+import { type DeviceNeeds, freeAfter } from "./devices.ts";
 import type { Fit } from "./fit.ts";
 
 /** A job may only preempt jobs whose priority is lower by at least this much. */
@@ -67,6 +68,9 @@ export function chooseVictims(context: VictimContext, node: number, fit: Fit): r
   return search.run() ? search.necessary() : undefined;
 }
 
+/** The resources that the victims should still free. */
+type Missing = Record<"cpuMhz" | "memoryMib" | "diskMib" | "devices", number>;
+
 /** Chooses victims on one node: `run` adds them greedily until there is room, and `necessary` drops the excess. */
 class VictimSearch {
   readonly #context: VictimContext;
@@ -75,7 +79,7 @@ class VictimSearch {
   readonly #trial: UsageChanges;
   readonly #chosen: Victim[] = [];
   readonly #crowds = new Map<GroupVersion, number>();
-  readonly #missing: { cpuMhz: number; memoryMib: number; diskMib: number };
+  readonly #missing: Missing;
 
   constructor(context: VictimContext, node: number, fit: Fit) {
     this.#context = context;
@@ -83,20 +87,38 @@ class VictimSearch {
     this.#fit = fit;
     this.#trial = new UsageChanges(context.store.nodes, context.changes);
     const { cpuMhz, memoryMib, diskMib } = fit.usageOn(node);
-    this.#missing = { cpuMhz, memoryMib, diskMib };
+    this.#missing = { cpuMhz, memoryMib, diskMib, devices: 0 };
   }
 
   /** Simulates evictions until there is room. Returns false if even evicting every candidate is not enough. */
   run(): boolean {
-    const { staticPorts } = this.#fit;
-    const left: Victim[] = [];
+    const { staticPorts, devices } = this.#fit;
+    let left: Victim[] = [];
     for (const candidate of this.#candidates()) {
       // The holder of a needed static port is always evicted, because no other eviction can free that port.
       if (candidate.usage.ports.some(({ value }) => staticPorts.has(value))) this.#evict(candidate);
       else left.push(candidate);
     }
     if (staticPorts.size > 0 && !this.#hasPortsWithout(left)) return false;
-    while (!this.#isEnough()) {
+    if (devices) {
+      if (!this.#freeDevices(devices, left)) return false;
+      left = left.filter((candidate) => !this.#chosen.includes(candidate));
+    }
+    return this.#evictUntil(() => this.#isEnough(), left);
+  }
+
+  /** Evicts holders of suitable devices until enough are free. Evicting other allocations would not help with that. */
+  #freeDevices(devices: DeviceNeeds, candidates: readonly Victim[]): boolean {
+    const node = this.#context.store.nodes.at(this.#node);
+    if (!node) return false;
+    const [usable, isFree] = [devices.usableOn(node), freeAfter(this.#trial, this.#node)];
+    const holders = candidates.filter(({ usage }) => usage.devices?.some((instance) => usable.has(instance)));
+    this.#missing.devices = devices.count - [...usable].filter(isFree).length;
+    return this.#evictUntil(() => devices.fits(node, isFree), holders);
+  }
+
+  #evictUntil(isEnough: () => boolean, left: Victim[]): boolean {
+    while (!isEnough()) {
       const next = this.#takeClosest(left);
       if (!next || this.#chosen.length === VICTIMS_MAX) return false;
       this.#evict(next);
@@ -134,6 +156,7 @@ class VictimSearch {
     this.#missing.cpuMhz -= victim.usage.cpuMhz;
     this.#missing.memoryMib -= victim.usage.memoryMib;
     this.#missing.diskMib -= victim.usage.diskMib;
+    this.#missing.devices -= victim.usage.devices?.length ?? 0;
   }
 
   /** Returns the allocations on the node that may be evicted. The least important ones come last. */
@@ -178,11 +201,12 @@ class VictimSearch {
 }
 
 /** Returns the distance between the resources of an allocation and those that are missing. */
-function distanceOf(missing: Omit<Usage, "ports">, usage: Usage): number {
+function distanceOf(missing: Missing, usage: Usage): number {
   const part = (wanted: number, given: number): number => (wanted > 0 ? ((wanted - given) / wanted) ** 2 : 0);
   return Math.sqrt(
     part(missing.cpuMhz, usage.cpuMhz) +
       part(missing.memoryMib, usage.memoryMib) +
-      part(missing.diskMib, usage.diskMib),
+      part(missing.diskMib, usage.diskMib) +
+      part(missing.devices, usage.devices?.length ?? 0),
   );
 }

@@ -15,7 +15,7 @@ import { type GroupVersion, groupVersion } from "./group-version.ts";
 import { isLive, JobCounts } from "./job-counts.ts";
 import { Links } from "./links.ts";
 import { NumberPool } from "./number-pool.ts";
-import { hostPorts, type Usage, withCores, withVolumes } from "./usage.ts";
+import { hostPorts, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
 import { placementOf } from "./placement-batch.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
 import { rowKey } from "./row-table.ts";
@@ -163,11 +163,12 @@ export class AllocationTable {
 
   /** Returns the resources that an allocation uses on its node while it is live. */
   usageAt(slot: number): Usage {
-    const { usage: shared, group, hasPorts, hasCores, hasVolumes } = this.versionAt(slot);
+    const { usage: shared, group, hasPorts, hasCores, hasDevices, hasVolumes } = this.versionAt(slot);
     const usage = hasVolumes ? withVolumes(shared, group, this.columns.nameIndex.get(slot)) : shared;
-    if (!hasPorts && !hasCores) return usage;
+    if (!hasPorts && !hasCores && !hasDevices) return usage;
     const placement = placementOf(this.bytes.get(this.columns.own.get(slot)));
-    return withCores({ ...usage, ports: hostPorts(placement?.ports ?? null) }, placement?.taskCores ?? null);
+    const withPorts = { ...usage, ports: hostPorts(placement?.ports ?? null) };
+    return withDevices(withCores(withPorts, placement?.taskCores ?? null), placement?.taskDevices ?? null);
   }
 
   /** Returns the slots of a job's allocations, oldest first. */

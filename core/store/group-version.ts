@@ -9,10 +9,11 @@ import { groupUsage, type Usage } from "./usage.ts";
 export interface GroupVersion {
   readonly job: Job;
   readonly group: TaskGroup;
-  /** The resources that an allocation takes from its node, without its ports, cores and volumes. */
+  /** The resources that an allocation takes from its node, without its ports, cores, devices and volumes. */
   readonly usage: Usage;
   readonly hasPorts: boolean;
   readonly hasCores: boolean;
+  readonly hasDevices: boolean;
   readonly hasVolumes: boolean;
   /** The number under which `AllocationTable.jobs` keeps the job. */
   readonly jobNumber: number;
@@ -33,6 +34,7 @@ export function groupVersion(job: Job, group: TaskGroup, jobNumber: number, jobC
     usage: groupUsage(group),
     hasPorts: (group.networks ?? []).length > 0,
     hasCores: (group.tasks ?? []).some(({ resources }) => (resources?.cores ?? 0) > 0),
+    hasDevices: (group.tasks ?? []).some(({ resources }) => (resources?.devices?.length ?? 0) > 0),
     hasVolumes: hostVolumeRequests(group).length > 0,
     jobNumber,
     jobCounts,

@@ -33,7 +33,7 @@ export { rowKey, RowTable, versionKey } from "./row-table.ts";
 export type { SequencedTable } from "./sequenced-table.ts";
 export { jobShareOf } from "./timeline-table.ts";
 export { Store } from "./store.ts";
-export { groupUsage, type Usage, withCores, withVolumes } from "./usage.ts";
+export { groupUsage, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
 export { type FreeShares, UsageChanges } from "./usage-changes.ts";
 export { uuidWordsAt } from "./uuid-index.ts";
 export { volumeUsers } from "./volume-users.ts";

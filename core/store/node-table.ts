@@ -43,6 +43,7 @@ export class NodeTable {
   readonly #addresses: (NodeAddresses | undefined)[] = [];
   readonly #ports: (PortSet | undefined)[] = [];
   readonly #cores: (Set<number> | undefined)[] = [];
+  readonly #devices: (Map<string, number> | undefined)[] = [];
   readonly #prioritySums: (PrioritySums | undefined)[] = [];
   readonly #slots = new NumberPool();
   readonly #ids = new UuidIndex();
@@ -126,6 +127,11 @@ export class NodeTable {
     return this.#cores[slot]?.has(core) ?? false;
   }
 
+  /** Returns the names of the device instances that live allocations hold, each with the priority of its holder. */
+  heldDevicesAt(slot: number): ReadonlyMap<string, number> | undefined {
+    return this.#devices[slot];
+  }
+
   /** Returns the resources that the live allocations of a node use, summed up for each priority. */
   prioritySumsAt(slot: number): PrioritySums {
     return (this.#prioritySums[slot] ??= new PrioritySums());
@@ -154,6 +160,7 @@ export class NodeTable {
     this.#rows[slot] = undefined;
     this.#ports[slot] = undefined;
     this.#cores[slot] = undefined;
+    this.#devices[slot] = undefined;
     this.#prioritySums[slot] = undefined;
     this.columns.status.set(slot, DOWN);
     this.#ids.insert(words, slot);
@@ -189,6 +196,7 @@ export class NodeTable {
     this.columns.liveAllocations.add(slot, sign);
     if (usage.volumes) this.volumeUses.add(slot, usage.volumes, sign);
     if (usage.cores) this.#accountCores(slot, usage.cores, sign);
+    if (usage.devices) this.#accountDevices(slot, usage.devices, priority, sign);
     if (usage.ports.length === 0) return;
     const ports = this.portsAt(slot);
     for (const port of usage.ports) {
@@ -202,6 +210,14 @@ export class NodeTable {
     for (const core of cores) {
       if (sign === 1) taken.add(core);
       else taken.delete(core);
+    }
+  }
+
+  #accountDevices(slot: number, instances: readonly string[], priority: number, sign: 1 | -1): void {
+    const held = (this.#devices[slot] ??= new Map());
+    for (const instance of instances) {
+      if (sign === 1) held.set(instance, priority);
+      else held.delete(instance);
     }
   }
 

@@ -21,6 +21,9 @@ export interface FreeShares {
   memory: number;
 }
 
+/** The number of a processor core, or the name of a device instance. */
+type Unit = number | string;
+
 export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
 
 /**
@@ -131,12 +134,19 @@ export class UsageChanges {
   }
 
   isCoreTaken(slot: number, core: number): boolean {
-    if (this.#isCoreClaimed(slot, core)) return true;
-    return this.nodes.isCoreTaken(slot, core) && !this.#frees((claims) => claims.hasCore(slot, core));
+    if (this.isClaimed(slot, core)) return true;
+    return this.nodes.isCoreTaken(slot, core) && !this.#frees((claims) => claims.hasUnit(slot, core));
   }
 
-  #isCoreClaimed(slot: number, core: number): boolean {
-    return this.#taken.hasCore(slot, core) || (this.#beneath !== undefined && this.#beneath.#isCoreClaimed(slot, core));
+  isDeviceTaken(slot: number, instance: string): boolean {
+    if (this.isClaimed(slot, instance)) return true;
+    const isHeld = this.nodes.heldDevicesAt(slot)?.has(instance) ?? false;
+    return isHeld && !this.#frees((claims) => claims.hasUnit(slot, instance));
+  }
+
+  /** Whether a placement that is not written yet has claimed the core or the device instance. */
+  isClaimed(slot: number, unit: Unit): boolean {
+    return this.#taken.hasUnit(slot, unit) || (this.#beneath?.isClaimed(slot, unit) ?? false);
   }
 
   #frees(isIn: (claims: Claims) => boolean): boolean {
@@ -178,40 +188,42 @@ function sumOf(one: Readonly<NodeChange>, other: Readonly<NodeChange>): Readonly
   };
 }
 
-/** A set of ports and processor cores, across all nodes. */
+/** A set of ports, processor cores and device instances, across all nodes. */
 class Claims {
   /**
    * The addresses on which each port is claimed. The keys are numbers, because building strings would take most of the
    * time.
    */
   #addresses: Map<number, readonly string[]> | undefined;
-  #cores: Set<string> | undefined;
+  #units: Set<string> | undefined;
 
-  add(slot: number, { ports, cores }: Usage): void {
+  add(slot: number, { ports, cores, devices }: Usage): void {
     for (const { hostIp, value } of ports) {
       this.#addresses ??= new Map();
       const known = this.#addresses.get(portKey(slot, value));
       this.#addresses.set(portKey(slot, value), known ? [...known, hostIp] : [hostIp]);
     }
-    if (cores) for (const core of cores) (this.#cores ??= new Set()).add(coreKey(slot, core));
+    if (cores) for (const core of cores) (this.#units ??= new Set()).add(unitKey(slot, core));
+    if (devices) for (const instance of devices) (this.#units ??= new Set()).add(unitKey(slot, instance));
   }
 
-  delete(slot: number, { ports, cores }: Usage): void {
+  delete(slot: number, { ports, cores, devices }: Usage): void {
     for (const { hostIp, value } of ports) {
       const key = portKey(slot, value);
       const left = this.#addresses?.get(key)?.filter((address) => address !== hostIp) ?? [];
       if (left.length === 0) this.#addresses?.delete(key);
       else this.#addresses?.set(key, left);
     }
-    if (cores) for (const core of cores) this.#cores?.delete(coreKey(slot, core));
+    if (cores) for (const core of cores) this.#units?.delete(unitKey(slot, core));
+    if (devices) for (const instance of devices) this.#units?.delete(unitKey(slot, instance));
   }
 
   hasPort(slot: number, { hostIp, value }: HostPort): boolean {
     return this.#addresses?.get(portKey(slot, value))?.includes(hostIp) ?? false;
   }
 
-  hasCore(slot: number, core: number): boolean {
-    return this.#cores?.has(coreKey(slot, core)) ?? false;
+  hasUnit(slot: number, unit: Unit): boolean {
+    return this.#units?.has(unitKey(slot, unit)) ?? false;
   }
 }
 
@@ -219,6 +231,6 @@ function portKey(slot: number, value: number): number {
   return slot * PORTS + value;
 }
 
-function coreKey(slot: number, core: number): string {
-  return `${slot} ${core}`;
+function unitKey(slot: number, unit: Unit): string {
+  return `${slot} ${unit}`;
 }

@@ -4,6 +4,8 @@ import {
   type Resources,
   type Task,
   type TaskCores,
+  taskDeviceNames,
+  type TaskDevices,
   type TaskGroup,
   type VolumeUse,
   volumeUse,
@@ -18,6 +20,8 @@ export interface Usage {
   readonly ports: readonly HostPort[];
   /** The numbers of the processor cores that no other allocation may have. Most allocations ask for none. */
   readonly cores?: readonly number[];
+  /** The names of the device instances that no other allocation may have, as `deviceInstanceName` returns them. */
+  readonly devices?: readonly string[];
   readonly volumes?: readonly VolumeUse[];
 }
 
@@ -52,6 +56,11 @@ export function withCores(usage: Usage, taskCores: readonly TaskCores[] | null):
   if (taskCores === null || taskCores.length === 0) return usage;
   const cpuMhz = taskCores.reduce((sum, each) => sum + each.cpuMhz, usage.cpuMhz);
   return { ...usage, cpuMhz, cores: taskCores.flatMap(({ cores }) => cores ?? []) };
+}
+
+/** Adds the device instances that the tasks of an allocation got to what it uses. */
+export function withDevices(usage: Usage, taskDevices: readonly TaskDevices[] | null): Usage {
+  return taskDevices === null ? usage : { ...usage, devices: taskDeviceNames(taskDevices) };
 }
 
 /** Adds the host volumes of one instance of a group. Without `nameIndex`, it adds only those that all instances share. */

@@ -34,6 +34,13 @@ export function volumeHolder(place: Place, use: VolumeUse): Holder | undefined {
   return holdersOf(place, ({ volumes }) => (volumes?.some((other) => areRivalUses(use, other)) ? 1 : 0))[0];
 }
 
+/** Finds the allocations on the node that hold any of these device instances, those with the lowest priority first. */
+export function deviceHolders(place: Place, instances: readonly string[]): Holder[] {
+  const wanted = new Set(instances);
+  const holders = holdersOf(place, ({ devices }) => devices?.filter((each) => wanted.has(each)).length ?? 0);
+  return holders.sort((one, other) => one.job.priority - other.job.priority);
+}
+
 /**
  * Returns the job and allocation of a holder for a message. A holder in another namespace stays anonymous, because the
  * caller might not be allowed to see that namespace.

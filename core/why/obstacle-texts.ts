@@ -1,6 +1,7 @@
 import { shortId } from "#core/base";
 import { ENVOY_DRIVER, type Node, type NodeObstacle } from "#core/model";
 import { ANY_ENVOY, constraintText, type Obstacle, type Shortage } from "#core/scheduler";
+import { busyDeviceTitle, describeBusyDevice, missingDeviceMessage, missingDeviceRemedy } from "./device-texts.ts";
 import { holderName, holderRemedy, portHolder, roomRemedy } from "./holders.ts";
 import { networkMessage, networkRemedy } from "./network-texts.ts";
 import { clipped, type Place } from "./situation.ts";
@@ -46,6 +47,7 @@ export function describeObstacle(place: Place, obstacle: Obstacle): NodeObstacle
   if (kind === "port") return { kind, ...describePort(place, obstacle.port) };
   if (kind === "volume") return { kind, ...describeVolumeFault(place, obstacle.fault) };
   if (kind === "busy-volume") return { kind, ...describeBusyVolume(place, obstacle.use) };
+  if (kind === "busy-device") return { kind, ...describeBusyDevice(place, obstacle) };
   return { kind, message: messageOf(place, obstacle), remedy: remedyOf(place, obstacle) };
 }
 
@@ -69,7 +71,9 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
       return `${clipped(`constraint ${constraintText(constraint)}`)}: this node has ${clipped(found)}`;
     }
     case "device":
-      return clipped(`the node has no device ${obstacle.device}`);
+      return missingDeviceMessage(obstacle);
+    case "busy-device":
+      return busyDeviceTitle(obstacle);
     case "driver":
       return driverMessage(node, obstacle.driver);
     case "network-mode":
@@ -112,7 +116,10 @@ function shortageMessage(shortage: Shortage): string {
   return `needs ${amount(shortage.needed)}${unit && " of"} ${noun}, but the node has only ${amount(shortage.total)}`;
 }
 
-function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "busy-volume" }>): string {
+function remedyOf(
+  place: Place,
+  obstacle: Exclude<Obstacle, { kind: "volume" | "busy-volume" | "busy-device" }>,
+): string {
   const { job, node } = place;
   const id = shortId(node.id);
   switch (obstacle.kind) {
@@ -131,7 +138,7 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
     case "constraint":
       return constraintRemedy(obstacle, id);
     case "device":
-      return `remove the device block from job ${job.id}, because nodes do not detect devices yet`;
+      return missingDeviceRemedy(obstacle, id);
     case "driver":
       if (obstacle.driver === ANY_ENVOY) return "install Envoy or Docker on the node";
       return `install or enable the driver on the node, or use one that \`drover node status -verbose ${id}\` lists`;

@@ -53,3 +53,4 @@ export { OtlpReceiver, type ReceivedSpan } from "./otlp-receiver.ts";
 export { NativeRegion, sampleSidecar } from "./native-region.ts";
 export { Load } from "./request-load.ts";
 export { type MeshProvider, ProgressiveRegion } from "./progressive-region.ts";
+export { deviceRequest, nodeWithDevices, sampleGpus } from "./devices.ts";

@@ -86,6 +86,7 @@ function nodeFaults(after: Aftermath, slot: number): string[] {
   if (hasDoubles(cores)) faults.push(`a core of ${node.name} is used twice`);
   if (cores.some((core) => !node.nodeResources?.cpu.reservableCpuCores?.includes(core)))
     faults.push(`${node.name} lacks a core that is used`);
+  if (hasDoubles(usages.flatMap((usage) => usage.devices ?? []))) faults.push(`a device of ${node.name} is used twice`);
   return faults;
 }
 
@@ -146,7 +147,7 @@ function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const { nodes } = after.store;
   const placements = after.placements(group);
   const usage = placements[0]?.usage;
-  if (!usage || usage.ports.length > 0 || usage.cores || usage.volumes) return [];
+  if (!usage || usage.ports.length > 0 || usage.cores || usage.devices || usage.volumes) return [];
   const values = after.nodesOf(job, group).map((slot) => valueOf(nodes.at(slot), attribute));
   const countAt = (slot: number): number => {
     const own = valueOf(nodes.at(slot), attribute);
