@@ -71,7 +71,6 @@ export const rows: readonly Row[] = [
     explanation: 'reads secrets only from variables and Vault. Use provider = "nomad" or "vault"',
   },
   { in: "task", block: "csi_plugin", path: "csiPluginConfig", effect: "fails" },
-  { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", ...serviceKind },
 

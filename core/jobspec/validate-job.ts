@@ -2,6 +2,7 @@ import type { Job, TaskGroup } from "#core/model";
 import { isTimeZone, parseCron } from "#core/values";
 import { failed, firstIndexes, grouped, type Problems, quoted, when } from "./problems.ts";
 import { progressiveProblems } from "./progressive.ts";
+import { deviceLimitProblems } from "./validate-devices.ts";
 import { networkProblems, volumeProblems } from "./validate-network.ts";
 import { affinityProblems, constraintProblems, spreadProblems } from "./validate-placement.ts";
 import {
@@ -115,6 +116,7 @@ function groupProblems(group: TaskGroup, job: Job): Problems {
     ...scalingProblems(group.scaling, group),
     ...networkProblems(group),
     ...volumeProblems(group, job.type),
+    ...deviceLimitProblems(group),
     ...groupServiceProblems(group),
     ...taskListProblems(group),
     ...tasks.flatMap((_, index) => taskProblems(group, index, job)),

@@ -23,6 +23,7 @@ import {
   section,
   when,
 } from "./problems.ts";
+import { deviceFaults } from "./validate-devices.ts";
 import { artifactProblems, templateProblems } from "./validate-files.ts";
 import { affinityProblems, constraintProblems } from "./validate-placement.ts";
 import { taskServiceProblems } from "./validate-service.ts";
@@ -118,30 +119,6 @@ function resourceFaults(resources: Resources): Problems {
       ],
     ),
     ...deviceFaults(resources),
-  ];
-}
-
-function deviceFaults({ devices, numa }: Resources): Problems {
-  const names = new Set((devices ?? []).map((device) => device.name));
-  const unknown = (numa?.devices ?? []).find((name) => !names.has(name));
-  return [
-    ...(devices ?? []).flatMap((device, index) =>
-      section(`device ${index + 1} failed validation`, [
-        ...when([
-          device.name === "",
-          "device name must be given as one of the following: type, vendor/type, or vendor/type/name",
-        ]),
-        ...(device.constraints ?? []).flatMap((constraint, at) =>
-          when([
-            constraint.operand.startsWith("distinct_"),
-            `Constraint ${at + 1} validation failed: using unsupported operand ${quoted(constraint.operand)}`,
-          ]),
-        ),
-        ...constraintProblems((device.constraints ?? []).filter((item) => !item.operand.startsWith("distinct_"))),
-        ...affinityProblems(device.affinities),
-      ]),
-    ),
-    ...when([unknown !== undefined, `numa device ${quoted(unknown ?? "")} is not requested by the task`]),
   ];
 }
 

@@ -31,6 +31,7 @@ const onlyIf = (isAllowed: boolean, choices: Choices = [1]): Choices => (isAllow
 const without = (names: string): Variant => Object.fromEntries(names.split(" ").map((name) => [name, []]));
 
 const attribute = ["${attr.kernel.name}", "${node.datacenter}"];
+const deviceAttribute = ["${device.model}", "${device.ids}", "${device.attr.memory}"];
 const signal = ["SIGHUP", "sigusr1"];
 const comparisons: Variant[] = [
   { "operator?": ["=", "!=", ">="], value: ["linux", "dc1"] },
@@ -102,6 +103,12 @@ const placement = {
 
 const tasks = {
   resources: recipe({ "memory?": [32, 256], "memory_max?": [-1, 0, 512] }, { "cpu?": [1, 500] }, { cores: [1, 2] }),
+  device: recipe({ "count?": [1, 2], "constraint?": [1, 2], "affinity?": [1] }),
+  "device.constraint": recipe(
+    { attribute: deviceAttribute, ...without("distinct_hosts distinct_property") },
+    ...comparisons,
+  ),
+  "device.affinity": recipe({ attribute: deviceAttribute, "weight?": [-100, 50] }, ...comparisons),
   numa: recipe({ "affinity?": ["none"], "devices?": [[]] }),
   logs: recipe({ "max_files?": [1, 5], "max_file_size?": [1, 20] }),
   lifecycle: recipe({ hook: ["prestart", "poststart", "poststop"] }),

@@ -49,7 +49,6 @@ const files: readonly (readonly [what: string, text: string, line: number, says:
     7,
     "cannot download with Mercurial",
   ],
-  ["a device", job({ inTask: 'resources {\n device "gpu" {}\n }' }), 8, 'does not support "resources.device"'],
   ["a driver that is missing", job({ driver: "lxc" }), 6, 'has no driver "lxc"'],
   [
     "a misspelt setting of its driver",
