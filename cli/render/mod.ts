@@ -2,6 +2,7 @@
 export { allocationTable } from "./allocations.ts";
 export { columns, keyValues } from "./columns.ts";
 export { deploymentTable, deploymentText, latestDeploymentText } from "./deployments.ts";
+export { deviceStatsParts, deviceSummaryParts, nodeDeviceParts, taskDeviceParts } from "./devices.ts";
 export { explanationText, obstaclesText } from "./explanations.ts";
 export { canBeginId, idShower, searchablePrefix } from "./ids.ts";
 export { answerText } from "./json.ts";

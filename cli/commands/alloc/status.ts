@@ -8,6 +8,7 @@ import {
   outageParts,
   rescheduleState,
   sizeText,
+  taskDeviceParts,
   taskVolumeParts,
   timestamp,
 } from "#cli/render";
@@ -206,6 +207,7 @@ function taskPart(alloc: Allocation, name: string, usage: UsageByTask | undefine
   const parts = [`Task ${JSON.stringify(name)} is ${JSON.stringify(state?.state ?? "")}${pause}`];
   if (given) parts.push(`Task Resources:\n${resourceTable(alloc, given, name, usage)}`);
   const used = usage?.get(name);
+  if (given) parts.push(...taskDeviceParts(given, used?.deviceStats));
   if (used && isDetailed) parts.push(`\n${usageDetails(used)}`);
   parts.push(...taskVolumeParts(alloc, name));
   return `${parts.join("\n")}\n\n${state ? events(state) : ""}`.trimEnd();

@@ -1,5 +1,5 @@
 import { type Allocation, AllocResourceUsage, type ResourceUsage } from "#core/model";
-import { columns, percentText, sizeText } from "#cli/render";
+import { columns, deviceStatsParts, percentText, sizeText } from "#cli/render";
 import type { Context } from "#cli/shell";
 
 export type UsageByTask = ReadonlyMap<string, ResourceUsage | null>;
@@ -19,9 +19,10 @@ export async function readUsage(
   return undefined;
 }
 
-export function usageDetails({ memoryStats: memory, cpuStats: cpu }: ResourceUsage): string {
+export function usageDetails({ memoryStats: memory, cpuStats: cpu, deviceStats }: ResourceUsage): string {
   const sizes = [memory?.rss, memory?.usage].map((bytes) => sizeText(bytes ?? 0));
   const shares = [cpu?.percent, cpu?.userMode, cpu?.systemMode].map((percent) => percentText(percent ?? 0));
   const memoryTable = columns([["RSS", "Usage"], sizes]);
-  return `Memory Stats\n${memoryTable}\n\nCPU Stats\n${columns([["Percent", "User Mode", "System Mode"], shares])}`;
+  const cpuTable = columns([["Percent", "User Mode", "System Mode"], shares]);
+  return [`Memory Stats\n${memoryTable}`, `CPU Stats\n${cpuTable}`, ...deviceStatsParts(deviceStats)].join("\n\n");
 }

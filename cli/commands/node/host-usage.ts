@@ -1,5 +1,5 @@
 import { HostStats, type Node } from "#core/model";
-import { columns, percentText, sizeText } from "#cli/render";
+import { columns, deviceStatsParts, deviceSummaryParts, percentText, sizeText } from "#cli/render";
 import type { Context } from "#cli/shell";
 
 /**
@@ -9,9 +9,12 @@ import type { Context } from "#cli/shell";
 export async function hostUsage({ api, flags, io }: Context, node: Node): Promise<string[]> {
   if (node.status !== "ready") return [];
   const stats = await api.read("client.stats", HostStats, { query: { node_id: node.id } });
-  if (stats.ok) return [summary(stats.value, node), ...(flags.bool("stats") ? details(stats.value) : [])];
-  io.err(`error fetching node stats: ${stats.failure.message}\n`);
-  return [];
+  if (!stats.ok) {
+    io.err(`error fetching node stats: ${stats.failure.message}\n`);
+    return [];
+  }
+  const summaries = [summary(stats.value, node), ...deviceSummaryParts(stats.value.deviceStats)];
+  return flags.bool("stats") ? [...summaries, ...details(stats.value)] : summaries;
 }
 
 function summary({ cpuTicksConsumed, memory, allocDirStats: disk }: HostStats, { nodeResources }: Node): string {
@@ -23,7 +26,7 @@ function summary({ cpuTicksConsumed, memory, allocDirStats: disk }: HostStats, {
   return `Host Resource Utilization\n${columns([["CPU", "Memory", "Disk"], row])}`;
 }
 
-function details({ cpu, memory, diskStats }: HostStats): string[] {
+function details({ cpu, memory, diskStats, deviceStats }: HostStats): string[] {
   const cores = (cpu ?? []).map((core) => [core.cpu, ...[core.user, core.system, core.idle].map(percentText)]);
   const sizes = memory ? [[memory.total, memory.available, memory.used, memory.free].map(sizeText)] : [];
   const disks = (diskStats ?? []).map((disk) => [
@@ -37,5 +40,6 @@ function details({ cpu, memory, diskStats }: HostStats): string[] {
     `CPU Stats\n${columns([["CPU", "User", "System", "Idle"], ...cores])}`,
     `Memory Stats\n${columns([["Total", "Available", "Used", "Free"], ...sizes])}`,
     `Disk Stats\n${columns([diskHeader, ...disks])}`,
+    ...deviceStatsParts(deviceStats),
   ];
 }

@@ -1,6 +1,14 @@
 import { Allocation, Node, NodeListStub, outagesOf } from "#core/model";
 import { product, type Result } from "#core/base";
-import { allocationTable, columns, keyValues, nodeVolumeParts, outageParts, timestamp } from "#cli/render";
+import {
+  allocationTable,
+  columns,
+  keyValues,
+  nodeDeviceParts,
+  nodeVolumeParts,
+  outageParts,
+  timestamp,
+} from "#cli/render";
 import {
   allRegionsFlag,
   jsonAndTemplateFlags,
@@ -160,9 +168,13 @@ function details(node: Node, allocs: readonly Allocation[], verbose: boolean): s
   const events = (node.events ?? [])
     .toReversed()
     .map((event) => [timestamp(event.timestampMs), event.subsystem, event.message]);
+  const live = allocs.filter(
+    (alloc) => alloc.desiredStatus === "run" && (alloc.clientStatus === "running" || alloc.clientStatus === "pending"),
+  );
   const parts = [
     `Node Events\n${columns([["Time", "Subsystem", "Message"], ...events])}`,
-    `Allocated Resources\n${allocatedTable(node, allocs)}`,
+    `Allocated Resources\n${allocatedTable(node, live)}`,
+    ...nodeDeviceParts(node, live, verbose),
   ];
   if (verbose)
     parts.unshift(`Drivers\n${columns([["Driver", "Detected", "Healthy", "Message", "Time"], ...driverRows])}`);
@@ -170,10 +182,7 @@ function details(node: Node, allocs: readonly Allocation[], verbose: boolean): s
   return parts;
 }
 
-function allocatedTable(node: Node, allocs: readonly Allocation[]): string {
-  const live = allocs.filter(
-    (alloc) => alloc.desiredStatus === "run" && (alloc.clientStatus === "running" || alloc.clientStatus === "pending"),
-  );
+function allocatedTable(node: Node, live: readonly Allocation[]): string {
   const given = live.flatMap((alloc) => Object.values(alloc.allocatedResources?.tasks ?? {}));
   const cpu = given.reduce((sum, task) => sum + task.cpu.cpuShares, 0);
   const memory = given.reduce((sum, task) => sum + task.memory.memoryMb, 0);
