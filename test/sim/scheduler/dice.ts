@@ -2,6 +2,7 @@ import { Prng } from "#core/base";
 import {
   type Condition,
   isSystem,
+  type ModelGpu,
   type ModelGroup,
   type ModelJob,
   type ModelNode,
@@ -38,12 +39,18 @@ export class Dice extends Prng {
   }
 
   /** Draws the fields that can change when a node registers again. */
-  nodeSettings(): Pick<ModelNode, "rack" | "hasDriver" | "reservedPort"> {
+  nodeSettings(): Pick<ModelNode, "rack" | "hasDriver" | "reservedPort" | "gpus"> {
     return {
       rack: this.oneOf("rack1", "rack1", "rack2", "rack3", undefined),
       hasDriver: !this.oneIn(10),
       reservedPort: this.oneIn(6) ? this.oneOf(80, 20_001) : undefined,
+      gpus: [...this.#gpus("small"), ...this.#gpus("large")],
     };
+  }
+
+  #gpus(model: ModelGpu["model"]): ModelGpu[] {
+    const length = this.oneOf(0, 1, 2, 3);
+    return Array.from({ length }, (_, at) => ({ model, id: `${at}`, isHealthy: !this.oneIn(6) }));
   }
 
   job(id: string): ModelJob {
@@ -86,6 +93,7 @@ export class Dice extends Prng {
 
   #task(): ModelTask {
     const cores = this.oneIn(8) ? this.oneOf(1, 2) : 0;
+    const gpus = this.oneIn(4) ? this.oneOf(1, 1, 2) : 0;
     return {
       cores,
       cpu: cores > 0 ? 0 : this.oneOf(100, 500, 1000),
@@ -93,6 +101,8 @@ export class Dice extends Prng {
       disk: this.oneOf(10, 10, 500),
       staticPort: this.oneIn(6) ? this.oneOf(80, 20_001) : undefined,
       dynamicPorts: this.oneIn(5) ? this.oneOf(1, 2) : 0,
+      gpus,
+      gpuMemoryGib: gpus > 0 ? this.oneOf(4, 16) : 0,
     };
   }
 

@@ -10,7 +10,7 @@ const EVENTS = 6;
 const JOBS_MAX = 3;
 
 /** Counts what the compared plans contained, to show that the histories reach all kinds of decisions. */
-export type Tally = Record<"plans" | "placed" | "stopped" | "updated" | "evicted" | "waiting", number>;
+export type Tally = Record<"plans" | "placed" | "stopped" | "updated" | "evicted" | "waiting" | "devices", number>;
 
 /** Applies the same random events to the real state machine and to the model, and compares every plan. */
 export class History {
@@ -177,6 +177,9 @@ function count(tally: Tally, { placed, stopped, moved, queued }: Decision): void
   for (const waiting of queued.values()) tally.waiting += waiting;
   for (const { placements } of placed) {
     tally.placed += placements.length;
-    for (const { preempted } of placements) tally.evicted += preempted?.length ?? 0;
+    for (const { preempted, usage } of placements) {
+      tally.evicted += preempted?.length ?? 0;
+      tally.devices += usage.devices?.length ?? 0;
+    }
   }
 }

@@ -1,9 +1,10 @@
 import type { Decision, PlannedPlacement } from "#core/scheduler";
-import { collide, crowds, fits, fitsApartFromPorts, hasRoom, isOpen, suits } from "./model-fit.ts";
+import { areEnough, collide, crowds, fits, fitsApartFromPorts, hasRoom, isOpen, suits } from "./model-fit.ts";
 import { type Needs, needsOf } from "./model-needs.ts";
 import { Scoring } from "./model-score.ts";
 import {
   DYNAMIC_PORTS,
+  gpuName,
   isOfGroup,
   isRunning,
   isSystem,
@@ -134,15 +135,15 @@ export class Judge {
     const { job, group } = needs;
     const { nameIndex, usage, preempted } = placement;
     const node = this.#region.nodes[placement.node] as ModelNode;
-    const [ports, cores] = [usage.ports.map(({ value }) => value), usage.cores ?? []];
-    const alloc: ModelAlloc = { slot: -1, job, group, nameIndex, node, ports, cores, status: "running" };
+    const [ports, cores, gpus] = [usage.ports.map(({ value }) => value), usage.cores ?? [], usage.devices ?? []];
+    const alloc: ModelAlloc = { slot: -1, job, group, nameIndex, node, ports, cores, gpus, status: "running" };
     demand(missingAt(needs, alloc) !== -1, `${group.name}[${nameIndex}] on ${node.name} is not needed`);
     needs.missing.splice(missingAt(needs, alloc), 1);
     if (preempted?.length) this.#evict(needs, node, preempted);
     demand(fits(needs, node, this.#running), `${group.name} does not fit on ${node.name}`);
     if (!preempted && !isSystem(job)) this.#checkChoice(needs, scoring, node, placement);
-    demand(hasWhatItAsksFor(alloc), `${group.name} gets the wrong ports or cores on ${node.name}`);
-    demand(!this.#running.some((other) => collide(alloc, other)), `a port or core of ${node.name} is used twice`);
+    demand(hasWhatItAsksFor(alloc), `${group.name} gets the wrong ports, cores or GPUs on ${node.name}`);
+    demand(!this.#running.some((other) => collide(alloc, other)), `a port, core or GPU of ${node.name} is used twice`);
     this.#region.allocs.push(alloc);
     this.#placed.push(alloc);
   }
@@ -197,7 +198,9 @@ function missingAt({ missing }: Needs, { nameIndex, node }: ModelAlloc): number 
   return missing.findIndex((each) => each.nameIndex === nameIndex && (each.node ?? node) === node);
 }
 
-function hasWhatItAsksFor({ group: { task }, node, ports, cores }: ModelAlloc): boolean {
+function hasWhatItAsksFor({ group: { task }, node, ports, cores, gpus }: ModelAlloc): boolean {
+  const healthy = node.gpus.filter((gpu) => gpu.isHealthy && gpus.includes(gpuName(gpu)));
+  if (gpus.length !== task.gpus || !areEnough(healthy, task)) return false;
   const dynamic = DYNAMIC_PORTS.filter(
     (port) => ports.includes(port) && port !== task.staticPort && port !== node.reservedPort,
   );

@@ -6,8 +6,11 @@ import {
   type Condition,
   CORES,
   DYNAMIC_PORTS,
+  GPU_MEMORY_MIB,
+  gpuName,
   isOfGroup,
   type ModelAlloc,
+  type ModelGpu,
   type ModelJob,
   type ModelNode,
   type ModelTask,
@@ -21,7 +24,18 @@ export function fits(work: Work, node: ModelNode, running: readonly ModelAlloc[]
 }
 
 export function fitsApartFromPorts(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
-  return isOpen(work.job, node) && suits(work, node) && isApart(work, node, running) && hasRoom(work, node, running);
+  const isFree = (gpu: ModelGpu): boolean =>
+    gpu.isHealthy && !running.some((alloc) => alloc.node === node && alloc.gpus.includes(gpuName(gpu)));
+  const isAllowed = isOpen(work.job, node) && suits(work, node) && isApart(work, node, running);
+  return isAllowed && hasRoom(work, node, running) && areEnough(node.gpus.filter(isFree), work.group.task);
+}
+
+/** Whether these GPUs include as many of one suitable model as the task needs. */
+export function areEnough(gpus: readonly ModelGpu[], task: ModelTask): boolean {
+  return Object.entries(GPU_MEMORY_MIB).some(
+    ([name, memoryMib]) =>
+      memoryMib >= task.gpuMemoryGib * 1024 && gpus.filter(({ model }) => model === name).length >= task.gpus,
+  );
 }
 
 /** Whether the node accepts new allocations of the job. */
@@ -36,12 +50,13 @@ function isInReach({ datacenters, pool }: ModelJob, node: ModelNode): boolean {
 }
 
 /**
- * Whether the node has the datacenter, pool, driver and properties that the group needs. Its status and its allocations
+ * Whether the node has the datacenter, pool, driver, GPUs and properties that the group needs. Its status and its allocations
  * are ignored.
  */
 export function suits({ job, group }: Work, node: ModelNode): boolean {
   const constraints = [...job.rules.constraints, ...group.rules.constraints];
-  return isInReach(job, node) && node.hasDriver && constraints.every((each) => meets(node, each));
+  const isEquipped = node.hasDriver && areEnough(node.gpus, group.task);
+  return isInReach(job, node) && isEquipped && constraints.every((each) => meets(node, each));
 }
 
 export function meets(node: ModelNode, { property, operand, value }: Condition): boolean {
@@ -108,8 +123,9 @@ function hasPorts({ staticPort, dynamicPorts }: ModelTask, node: ModelNode, runn
   return DYNAMIC_PORTS.filter((port) => port !== staticPort && isFree(port)).length >= dynamicPorts;
 }
 
-/** Whether two allocations use the same port or core. */
+/** Whether two allocations use the same port, core or GPU. */
 export function collide(one: ModelAlloc, other: ModelAlloc): boolean {
   if (one.node !== other.node) return false;
+  if (one.gpus.some((gpu) => other.gpus.includes(gpu))) return true;
   return one.ports.some((port) => other.ports.includes(port)) || one.cores.some((core) => other.cores.includes(core));
 }

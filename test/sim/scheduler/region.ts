@@ -18,8 +18,22 @@ export interface ModelNode {
   rack: string | undefined;
   hasDriver: boolean;
   reservedPort: number | undefined;
+  gpus: readonly ModelGpu[];
   isUp: boolean;
   isEligible: boolean;
+}
+
+/** The models of GPUs, with their memory. */
+export const GPU_MEMORY_MIB = { small: 4096, large: 16_384 };
+
+export interface ModelGpu {
+  readonly model: keyof typeof GPU_MEMORY_MIB;
+  readonly id: string;
+  readonly isHealthy: boolean;
+}
+
+export function gpuName({ model, id }: ModelGpu): string {
+  return `acme/gpu/${model}[${id}]`;
 }
 
 /** Every node has these cores and dynamic ports. The lists are short, so that nodes often run out of them. */
@@ -57,6 +71,9 @@ export interface ModelTask {
   readonly cores: number;
   readonly staticPort: number | undefined;
   readonly dynamicPorts: number;
+  /** The number of GPUs, which must all be of one model, and the memory that each of them needs. */
+  readonly gpus: number;
+  readonly gpuMemoryGib: number;
 }
 
 export interface ModelGroup {
@@ -93,6 +110,7 @@ export interface ModelAlloc extends Work {
   readonly node: ModelNode;
   readonly ports: readonly number[];
   readonly cores: readonly number[];
+  readonly gpus: readonly string[];
   status: "running" | "failed" | "complete";
 }
 

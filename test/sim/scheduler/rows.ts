@@ -4,6 +4,7 @@ import {
   type Job,
   NetworkResource,
   type Node,
+  type NodeDeviceResource,
   NodeReservedResources,
   NodeResources,
   Port,
@@ -17,6 +18,7 @@ import {
   type Condition,
   CORES,
   DYNAMIC_PORTS,
+  GPU_MEMORY_MIB,
   type ModelGroup,
   type ModelJob,
   type ModelNode,
@@ -41,12 +43,25 @@ export function nodeRow(node: ModelNode): Node {
       cpu: { cpuShares: node.cpu, totalCpuCores: CORES.length, reservableCpuCores: CORES },
       memory: { memoryMb: node.memory },
       disk: { diskMb: node.disk },
+      devices: deviceRows(node),
       networks: [hostNetwork],
       minDynamicPort: Math.min(...DYNAMIC_PORTS),
       maxDynamicPort: Math.max(...DYNAMIC_PORTS),
     }),
     reservedResources: empty(NodeReservedResources, { networks: { reservedHostPorts: `${node.reservedPort ?? ""}` } }),
   });
+}
+
+function deviceRows({ gpus }: ModelNode): NodeDeviceResource[] {
+  return Object.entries(GPU_MEMORY_MIB).map(([name, memoryMib]) => ({
+    vendor: "acme",
+    type: "gpu",
+    name,
+    attributes: { memory: { Int: memoryMib, Unit: "MiB" } },
+    instances: gpus
+      .filter(({ model }) => model === name)
+      .map(({ id, isHealthy }) => ({ id, healthy: isHealthy, healthDescription: "", locality: null })),
+  }));
 }
 
 /** Translates a job. A new `description` makes it a new version even if nothing else has changed. */
@@ -72,12 +87,18 @@ function groupRow({ name, count, task, rules, reschedules }: ModelGroup): TaskGr
   return sampleGroup({
     name,
     count,
-    tasks: [sampleTask({ resources: empty(Resources, { cpu: task.cpu, cores: task.cores, memoryMb: task.memory }) })],
+    tasks: [sampleTask({ resources: resourcesRow(task) })],
     ephemeralDisk: { sizeMb: task.disk, sticky: false, migrate: false },
     networks: networkRows(task),
     reschedulePolicy: reschedules ? atOnce : null,
     ...ruleRows(rules),
   });
+}
+
+function resourcesRow({ cpu, cores, memory, gpus, gpuMemoryGib }: ModelTask): Resources {
+  const constraints = [{ lTarget: "${device.attr.memory}", operand: ">=", rTarget: `${gpuMemoryGib} GiB` }];
+  const devices = gpus === 0 ? null : [{ name: "gpu", count: gpus, constraints, affinities: null }];
+  return empty(Resources, { cpu, cores, memoryMb: memory, devices });
 }
 
 function networkRows({ staticPort, dynamicPorts: length }: ModelTask): TaskGroup["networks"] {
