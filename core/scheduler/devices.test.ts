@@ -280,7 +280,7 @@ describe("a job that waits for a device", () => {
 });
 
 test("a job of 1,000 gets its devices among 100,000 allocations, without reading them", { timeout: 120_000 }, () => {
-  const book = regionBook(Array.from({ length: 1000 }, (_, at) => nodeWith(`${at}a ${at}b ${at}c`, at + 1)));
+  const book = regionBook(Array.from({ length: 1000 }, (_, at) => nodeWith(`${at}a ${at}b ${at}c ${at}d`, at + 1)));
   run(book, job("plain", 98_000, []));
   run(book, job("holders", 2000, [gpu]));
   const { store } = book;
