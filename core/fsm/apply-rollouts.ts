@@ -3,6 +3,7 @@ import {
   Deployment,
   type Evaluation,
   type EvaluationTrigger,
+  hasProgressiveFailure,
   isDeploymentActive,
   isForgottenReport,
   isNewerReport,
@@ -46,7 +47,8 @@ export const rolloutRules = {
   rolloutRemove: remove,
 };
 
-type Report = Pick<RolloutRegion, "status" | "statusDescription"> & { readonly deploymentId?: string };
+type Report = Pick<RolloutRegion, "status" | "statusDescription"> &
+  Partial<Pick<RolloutRegion, "deploymentId" | "isFailing">>;
 type Writing = Pick<RolloutLearn, "evaluationId" | "trackedVersions">;
 
 export function rolloutBasisOf(store: Store, namespace: string, jobId: string): RolloutBasis {
@@ -224,7 +226,8 @@ function advance(applying: Applying, command: RolloutAdvance): Result<Outcome> {
   }
   const now = rollouts.deploymentOf(namespace, jobId) ?? command;
   if (!isDeploymentActive(now)) discardStaged(applying, rollout, trackedVersions);
-  report(applying, rollout, { status: now.status, statusDescription: now.statusDescription });
+  const isFailing = deployment !== undefined && hasProgressiveFailure(deployment);
+  report(applying, rollout, { status: now.status, statusDescription: now.statusDescription, isFailing });
   return ok({});
 }
 

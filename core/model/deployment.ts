@@ -89,6 +89,11 @@ export function progressiveStatesOf({ taskGroups }: Pick<Deployment, "taskGroups
   return Object.values(taskGroups ?? {}).flatMap(({ progressive }) => progressive ?? []);
 }
 
+/** Whether a progressive deployment has found its version bad, or has been aborted. */
+export function hasProgressiveFailure(deployment: Pick<Deployment, "taskGroups">): boolean {
+  return progressiveStatesOf(deployment).some(({ failure }) => failure !== "");
+}
+
 /** Whether only an approval can move the deployment on. That is not so while another group is still in a step. */
 export function awaitsApproval(deployment: Deployment): boolean {
   const open = progressiveStatesOf(deployment).filter((state) => !hasPassedSteps(state));
@@ -105,8 +110,7 @@ export function trafficDescription(taskGroups: Deployment["taskGroups"]): string
 
 /** Returns the status description for use after "has failed:". A verdict then begins with the name of its service. */
 export function deploymentFailureText(deployment: Deployment): string {
-  const hasVerdict = progressiveStatesOf(deployment).some(({ failure }) => failure !== "");
-  return hasVerdict
+  return hasProgressiveFailure(deployment)
     ? deployment.statusDescription.replace(/^Failed due to /, "service ")
     : deployment.statusDescription;
 }

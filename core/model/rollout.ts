@@ -42,6 +42,8 @@ const rolloutRegionFields = {
   sequence: int(8),
   /** The time of the last change, by the region's own clock. It is only shown, and decides nothing. */
   modifyTimeMs: instantMs(9),
+  /** The version has failed in this region, but its deployment ends only when the traffic has moved back. */
+  isFailing: bool(10),
 };
 /** The part of one region in a rollout, as far as it is known. */
 export interface RolloutRegion extends InferFields<typeof rolloutRegionFields> {}

@@ -8,6 +8,7 @@ import type { Command } from "#core/fsm";
 import {
   BLOCKED_DESCRIPTION,
   type Deployment,
+  hasProgressiveFailure,
   isDeploymentActive,
   isReserved,
   ownPartOf,
@@ -37,13 +38,18 @@ export function nextTurnStep(store: Store, record: RolloutRecord, writing: Rollo
   if (!rollout || !own || !isDeploymentActive(own)) return undefined;
   const deployment = store.rollouts.deploymentOf(namespace, jobId);
   const now = deployment ?? REMOVED;
-  const isReported = now.status === own.status && now.statusDescription === own.statusDescription;
-  const change: Change | undefined = isReported && deployment ? changeOf(store, record, rollout, deployment) : now;
+  const change: Change | undefined =
+    deployment && isReported(own, deployment) ? changeOf(store, record, rollout, deployment) : now;
   if (!change) return undefined;
   const { status, statusDescription, revertTo = null } = change;
   const step = { from: now.status, status, statusDescription, revertTo };
   const written = { evaluationId: uuidFrom(writing.random), trackedVersions: writing.trackedVersions };
   return { name: "rolloutAdvance", payload: { namespace, jobId, modifyIndex, ...step, ...written } };
+}
+
+function isReported(own: RolloutRegion, deployment: Deployment): boolean {
+  const hasStatus = own.status === deployment.status && own.statusDescription === deployment.statusDescription;
+  return hasStatus && own.isFailing === hasProgressiveFailure(deployment);
 }
 
 /** Returns the next status of a deployment, if any. The current one must already be recorded in the region's part. */
@@ -72,7 +78,7 @@ function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deploym
     };
   if (status === "pending" && awaitedRegions(rollout, record.region).length === 0)
     return { status: "running", statusDescription: "Deployment is running" };
-  if (status === "blocked" && targets.every((part) => hasFinished(part) && part.status !== "failed"))
+  if (status === "blocked" && targets.every((part) => hasFinished(part) && !hasFailed(part)))
     return { status: "unblocking", statusDescription: UNBLOCKING_DESCRIPTION };
   return undefined;
 }
@@ -91,7 +97,12 @@ export function mustFollowFailedPeer({ rollouts }: Store, { id, namespace, jobId
 function isFailedByPeer(rollout: Rollout, region: string): boolean {
   if (rollout.onFailure === "fail_local") return false;
   const peers = rollout.onFailure === "fail_all" ? targetsOf(rollout) : targetsBefore(rollout, region);
-  return peers.some(({ status }) => status === "failed");
+  return peers.some((part) => part.name !== region && hasFailed(part));
+}
+
+/** A region counts as failed from its bad verdict on, because moving its traffic back can take arbitrarily long. */
+function hasFailed({ status, isFailing }: RolloutRegion): boolean {
+  return status === "failed" || isFailing;
 }
 
 /**

@@ -67,6 +67,16 @@ test("a bad verdict reaches the other regions although the job is stopped during
   expect(us.deployment().statusDescription).toMatch(/^Failed due to web: .* the job was stopped or changed$/);
 });
 
+test("a finished region that cannot move its traffic back stops the region after it", async () => {
+  const { eu, us, until } = await afterFirstRegion();
+  eu.callers.tamper = (report) => ({ ...report, healthyOthers: 0 });
+  await until(() => us.callers.canaryPercent > 0);
+  await eu.callers.driver.obey(eu.deployment().id, "abort", []);
+  await until(() => us.status() !== "running");
+  expect([eu.status(), eu.state()?.phase]).toEqual(["blocked", "stranded"]);
+  expect([us.status(), us.callers.canaryPercent]).toEqual(["failed", 0]);
+});
+
 test("a finished region says that it has lost its canaries, and can be aborted", async () => {
   const { eu, pass, until } = await afterFirstRegion();
   eu.callers.tamper = (report) => ({ ...report, healthyOthers: 1 });
