@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { DeltaDiscoveryResponseSchema } from "#envoy/envoy/service/discovery/v3/discovery";
 import { deltaBytes } from "./prepared.ts";
 
-const resource = { kind: "cluster", name: "a", version: "1", bytes: Uint8Array.from([1, 2]) } as const;
+const resource = { kind: "cluster", name: "a", version: "1", bytes: new Uint8Array(20_000) } as const;
 const response = { kind: "cluster", nonce: "1", resources: [resource], removed: ["b"] } as const;
 
-test("equal responses share their bytes, and different ones are encoded separately", () => {
+test("equal large responses share their bytes, and different ones are encoded separately", () => {
   const bytes = deltaBytes(response);
   expect(deltaBytes({ ...response, resources: [resource], removed: ["b"] })).toBe(bytes);
   for (const other of [

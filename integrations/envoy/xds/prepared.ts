@@ -3,6 +3,9 @@ import { typeUrls } from "../resources/common.ts";
 import type { StreamResponse } from "./stream.ts";
 import { bytesField, textField } from "./wire.ts";
 
+/** Smaller responses are joined again for each stream, which costs less than keeping one for each of 5,000 proxies. */
+const SHARED_BYTES_MIN = 16 * 1024;
+
 /** The bytes of a resource as part of a response. They are made once and shared by all streams. */
 export interface Prepared {
   /** An element of `DeltaDiscoveryResponse.resources`: a `Resource` with version (1), resource (2) and name (3). */
@@ -25,7 +28,7 @@ export function deltaBytes(response: StreamResponse): Buffer {
     textField(5, nonce),
     ...removed.map((name) => textField(6, name)),
   ]);
-  if (first) lastResponses.set(first, { response, bytes });
+  if (first && bytes.length >= SHARED_BYTES_MIN) lastResponses.set(first, { response, bytes });
   return bytes;
 }
 
@@ -52,8 +55,10 @@ export function prepare(resource: EncodedResource): Prepared {
   const known = prepared.get(resource);
   if (known) return known;
   const any = Buffer.concat([textField(1, typeUrls[resource.kind]), bytesField(2, resource.bytes)]);
-  const inner = Buffer.concat([textField(1, resource.version), bytesField(2, any), textField(3, resource.name)]);
-  const made = { delta: bytesField(2, inner), whole: bytesField(2, any) };
+  const [whole, name] = [bytesField(2, any), textField(3, resource.name)];
+  // The copy gets its own memory. Otherwise it would keep a whole block of Node's buffer pool alive.
+  const delta = new Uint8Array(bytesField(2, Buffer.concat([textField(1, resource.version), whole, name])));
+  const made = { delta, whole: delta.subarray(-name.length - whole.length, -name.length) };
   prepared.set(resource, made);
   return made;
 }

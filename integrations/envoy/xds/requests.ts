@@ -26,7 +26,6 @@ export interface WholeAsked extends DiscoveryAsked {
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
-const nothing = { nodeId: undefined, typeUrl: "", nonce: "", refusal: undefined } as const;
 /** Shared empty values, because most requests are acknowledgements without names. */
 const none: readonly string[] = [];
 const noneKnown: Readonly<Record<string, string>> = {};
@@ -36,7 +35,16 @@ const noneKnown: Readonly<Record<string, string>> = {};
  * resource_names_unsubscribe (4), initial_resource_versions (5), response_nonce (6) and error_detail (7).
  */
 export function readDelta(bytes: Uint8Array): DeltaAsked {
-  const asked: Writable<DeltaAsked> = { ...nothing, subscribe: none, unsubscribe: none, known: noneKnown };
+  // The members are listed one by one, because adding members to a spread object takes longer than reading the request.
+  const asked: Writable<DeltaAsked> = {
+    nodeId: undefined,
+    typeUrl: "",
+    nonce: "",
+    refusal: undefined,
+    subscribe: none,
+    unsubscribe: none,
+    known: noneKnown,
+  };
   const subscribe: string[] = [];
   const unsubscribe: string[] = [];
   const known: [string, string][] = [];
@@ -61,7 +69,14 @@ export function readDelta(bytes: Uint8Array): DeltaAsked {
  */
 export function readWhole(bytes: Uint8Array): WholeAsked {
   const names: string[] = [];
-  const asked: Writable<WholeAsked> = { ...nothing, names, version: "" };
+  const asked: Writable<WholeAsked> = {
+    nodeId: undefined,
+    typeUrl: "",
+    nonce: "",
+    refusal: undefined,
+    names,
+    version: "",
+  };
   for (const field = new FieldReader(bytes); field.next(); ) {
     if (field.number === 1) asked.version = field.text;
     else if (field.number === 2) asked.nodeId = field.innerText(1);

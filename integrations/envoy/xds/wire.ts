@@ -10,22 +10,34 @@ const FIXED_32 = 5;
 const VARINT_BITS_MAX = 70;
 
 export function textField(number: number, text: string): Uint8Array {
-  return bytesField(number, Buffer.from(text, "utf8"));
+  const length = Buffer.byteLength(text);
+  const field = emptyField(number, length);
+  field.write(text, field.length - length);
+  return field;
 }
 
 export function bytesField(number: number, bytes: Uint8Array): Uint8Array {
-  return Buffer.concat([varint(number * 8 + LENGTH_DELIMITED), varint(bytes.length), bytes]);
+  const field = emptyField(number, bytes.length);
+  field.set(bytes, field.length - bytes.length);
+  return field;
 }
 
-function varint(value: number): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  while (rest >= 0x80) {
-    bytes.push((rest % 0x80) | 0x80);
-    rest = Math.floor(rest / 0x80);
-  }
-  bytes.push(rest);
-  return Uint8Array.from(bytes);
+/** Returns a field whose content, its last `length` bytes, the caller must fill in. */
+function emptyField(number: number, length: number): Buffer {
+  const key = number * 8 + LENGTH_DELIMITED;
+  const field = Buffer.allocUnsafe(varintBytes(key) + varintBytes(length) + length);
+  writeVarint(field, length, writeVarint(field, key, 0));
+  return field;
+}
+
+function varintBytes(value: number): number {
+  return value < 0x80 ? 1 : 1 + varintBytes(value >>> 7);
+}
+
+/** Returns the position after the number. */
+function writeVarint(bytes: Buffer, value: number, at: number): number {
+  bytes[at] = value < 0x80 ? value : (value & 0x7f) | 0x80;
+  return value < 0x80 ? at + 1 : writeVarint(bytes, value >>> 7, at + 1);
 }
 
 /**
