@@ -100,7 +100,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/server/sign-in": ["jose", "openid-client"],
   "cli/shell": ["ws"],
   "cli/diagnosis": ["tar-stream"],
-  "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],
+  "integrations/envoy": ["@bufbuild/protobuf"],
   "services/client/process": ["koffi"],
   "services/client/supervisor": ["koffi"],
   "integrations/auto-join": ["aws4fetch", "jose", "yaml"],

@@ -1,19 +1,11 @@
 import { chmodSync, rmSync } from "node:fs";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import {
-  type ConnectionInjector,
-  type handleBidiStreamingCall,
-  Server,
-  ServerCredentials,
-  type ServerDuplexStream,
-  status,
-  type ServiceDefinition,
-} from "@grpc/grpc-js";
 import { err, failureOf, type Logger, ok, type Result, type Timers } from "#core/base";
+import { type GrpcCall, GrpcServer, grpcStatus } from "../grpc/server.ts";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
 import { AdmissionQueue } from "./admission-queue.ts";
 import { deltaBytes, prepare } from "./prepared.ts";
-import { readDelta, readWhole } from "./requests.ts";
+import { type DeltaAsked, type DiscoveryAsked, readDelta, readWhole, type WholeAsked } from "./requests.ts";
 import { DeltaStream, type KindStatus, type ResourceSet, type StreamResponse } from "./stream.ts";
 import { WholeStream, type WholeResponse } from "./whole-stream.ts";
 import { textField } from "./wire.ts";
@@ -25,17 +17,7 @@ import { textField } from "./wire.ts";
 const STREAMS_MAX = 10_000;
 /** Connections beyond this number are closed without an answer. */
 const CONNECTIONS_MAX = 2 * STREAMS_MAX;
-const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
-/**
- * The settings of the gRPC server. Its statistics (channelz) are switched off: nobody reads them, and they cost time
- * when many Envoys reconnect.
- */
-const serverOptions = {
-  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
-  "grpc.enable_channelz": 0,
-};
-
-type Stream = ServerDuplexStream<Buffer, Buffer>;
+const ADS = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
 
 export interface AdsServerOptions {
   readonly logger: Logger;
@@ -56,7 +38,10 @@ export interface NodeStatus {
 const kinds = Object.keys(typeUrls) as ResourceKind[];
 const kindOfType = new Map(kinds.map((kind) => [typeUrls[kind] as string, kind]));
 
-interface Session {
+/** One stream of either protocol. */
+interface Session<Asked extends DiscoveryAsked = DiscoveryAsked> {
+  readonly read: (bytes: Buffer) => Asked;
+  answer(kind: ResourceKind, request: Asked): void;
   readonly update: (resources: ResourceSet) => void;
   readonly status: (kind: ResourceKind) => KindStatus;
   /**
@@ -73,34 +58,29 @@ interface Session {
  */
 export class AdsServer {
   readonly #options: AdsServerOptions;
-  readonly #server = new Server(serverOptions);
-  readonly #injector: ConnectionInjector;
-  readonly #listener: NetServer;
+  readonly #server = new GrpcServer((path, call) => this.#called(path, call));
   readonly #admissionQueue: AdmissionQueue;
   readonly #resources = new Map<string, ResourceSet>();
   readonly #sessions = new Map<string, Set<Session>>();
+  #listener: NetServer | undefined;
   #streams = 0;
 
   constructor(options: AdsServerOptions) {
     this.#options = options;
-    this.#server.addService(service, {
-      delta: this.#guarded((stream, configured) => this.#delta(stream, configured)),
-      whole: this.#guarded((stream, configured) => this.#whole(stream, configured)),
-    });
-    this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     this.#admissionQueue = new AdmissionQueue(options.timers);
-    this.#listener = createServer({ pauseOnConnect: true }, (socket) => this.accept(socket));
-    this.#listener.maxConnections = CONNECTIONS_MAX;
   }
 
   /** Listens on a Unix socket that only its owner can open. */
   listen(socketPath: string): Promise<Result<void>> {
     rmSync(socketPath, { force: true });
+    const listener = createServer({ pauseOnConnect: true }, (socket) => this.accept(socket));
+    listener.maxConnections = CONNECTIONS_MAX;
+    this.#listener = listener;
     return new Promise((resolve) => {
-      this.#listener.once("error", (error) =>
+      listener.once("error", (error) =>
         resolve(err("io", `control plane socket ${socketPath}: ${error.message}`, { cause: error })),
       );
-      this.#listener.listen(socketPath, () => {
+      listener.listen(socketPath, () => {
         chmodSync(socketPath, 0o600);
         resolve(ok(undefined));
       });
@@ -109,16 +89,17 @@ export class AdsServer {
 
   /** Serves a paused connection that the caller has accepted. */
   accept(socket: Socket): void {
-    this.#admissionQueue.take(socket, () => {
-      this.#injector.injectConnection(socket);
-      socket.resume();
-    });
+    this.#admissionQueue.take(socket, () => this.#server.serve(socket));
   }
 
   /** Replaces the resources of a node, and sends the changes to its Envoy. */
   set(nodeId: string, resources: ResourceSet): void {
     this.#resources.set(nodeId, resources);
     for (const session of this.#sessions.get(nodeId) ?? []) session.update(resources);
+  }
+
+  isConnected(nodeId: string): boolean {
+    return this.#sessions.has(nodeId);
   }
 
   status(nodeId: string): NodeStatus {
@@ -136,118 +117,66 @@ export class AdsServer {
   }
 
   close(): void {
-    this.#listener.close();
-    this.#server.forceShutdown();
+    this.#listener?.close();
+    this.#server.close();
   }
 
-  /** Wraps a stream handler so that it enforces the limit on streams and reports to the admission queue. */
-  #guarded(serve: (stream: Stream, configured: () => void) => void): handleBidiStreamingCall<Buffer, Buffer> {
-    return (stream) => {
-      const leave = this.#admissionQueue.opened();
-      stream.once("close", leave);
-      stream.on("error", () => undefined);
-      if (this.#streams >= (this.#options.streamsMax ?? STREAMS_MAX))
-        return fail(stream, status.RESOURCE_EXHAUSTED, "too many streams");
-      this.#streams++;
-      stream.once("close", () => this.#streams--);
-      serve(stream, leave);
-    };
+  #called(path: string, call: GrpcCall): void {
+    const leave = this.#admissionQueue.opened();
+    const session = protocols.get(path)?.(call);
+    if (session && this.#streams < (this.#options.streamsMax ?? STREAMS_MAX)) return this.#serve(call, session, leave);
+    leave();
+    if (session) call.fail(grpcStatus.resourceExhausted, "too many streams");
+    else call.fail(grpcStatus.unimplemented, "this server offers only the aggregated discovery service");
   }
 
-  #delta(stream: Stream, configured: () => void): void {
-    const delta = new DeltaStream();
-    const write = (responses: readonly StreamResponse[]): void => {
-      for (const response of responses) stream.write(deltaBytes(response));
+  /** `leave` frees the stream's place in the admission queue. */
+  #serve(call: GrpcCall, session: Session, leave: () => void): void {
+    let nodeId: string | undefined;
+    const received = (messages: readonly Buffer[]): void => {
+      for (const bytes of messages) {
+        const request = parsed(call, () => session.read(bytes));
+        if (!request) return;
+        nodeId ??= this.#join(call, request.nodeId, session);
+        if (nodeId === undefined) return;
+        const kind = kindOfType.get(request.typeUrl);
+        if (kind === undefined) continue;
+        if (request.refusal !== undefined) this.#refused(nodeId, kind, request.refusal);
+        session.answer(kind, request);
+      }
+      if (session.status("listener").isCurrent) leave();
+      if (nodeId !== undefined) this.#options.changed(nodeId);
     };
-    const session: Session = {
-      update: (resources) => write(delta.update(resources)),
-      status: (kind) => delta.status(kind),
-      acceptedVersion: (kind, name) => delta.acceptedVersion(kind, name),
-    };
-    const admit = this.#admission(stream, session);
-    stream.on("data", (bytes: Buffer) => {
-      const request = parsed(stream, () => readDelta(bytes));
-      if (!request) return;
-      const kind = kindOfType.get(request.typeUrl);
-      const nodeId = admit(request.nodeId);
-      if (nodeId === undefined || kind === undefined) return;
-      if (request.refusal !== undefined) this.#refused(nodeId, kind, request.refusal);
-      write(
-        delta.request({
-          kind,
-          subscribe: request.subscribe,
-          unsubscribe: request.unsubscribe,
-          known: request.known,
-          nonce: request.nonce,
-          refusal: request.refusal,
-        }),
-      );
-      if (session.status("listener").isCurrent) configured();
-      this.#options.changed(nodeId);
-    });
-  }
-
-  #whole(stream: Stream, configured: () => void): void {
-    const whole = new WholeStream();
-    const write = (responses: readonly WholeResponse[]): void => {
-      for (const response of responses) stream.write(wholeBytes(response));
-    };
-    const session: Session = {
-      update: (resources) => write(whole.update(resources)),
-      status: (kind) => whole.status(kind),
-      acceptedVersion: undefined,
-    };
-    const admit = this.#admission(stream, session);
-    stream.on("data", (bytes: Buffer) => {
-      const request = parsed(stream, () => readWhole(bytes));
-      if (!request) return;
-      const kind = kindOfType.get(request.typeUrl);
-      const nodeId = admit(request.nodeId);
-      if (nodeId === undefined || kind === undefined) return;
-      if (request.refusal !== undefined) this.#refused(nodeId, kind, request.refusal);
-      write(
-        whole.request({
-          kind,
-          names: request.names,
-          version: request.version,
-          nonce: request.nonce,
-          refusal: request.refusal,
-        }),
-      );
-      if (session.status("listener").isCurrent) configured();
-      this.#options.changed(nodeId);
+    this.#streams++;
+    call.accept(received, () => {
+      this.#streams--;
+      leave();
+      if (nodeId !== undefined) this.#part(nodeId, session);
     });
   }
 
   /**
-   * Returns a function that identifies the stream's node, which names itself in the first message. If `onlyNode` names
-   * a different node, the stream is refused.
+   * Adds a stream to the node that its first message names, and returns the ID of that node. If `onlyNode` names a
+   * different node, the stream is refused.
    */
-  #admission(stream: Stream, session: Session): (nodeId: string | undefined) => string | undefined {
-    let known: string | undefined;
-    return (named) => {
-      if (known !== undefined) return known;
-      const { onlyNode } = this.#options;
-      if (named === undefined || named === "" || (onlyNode !== undefined && named !== onlyNode)) {
-        fail(stream, status.PERMISSION_DENIED, `this socket belongs to node ${JSON.stringify(onlyNode ?? "")}`);
-        return undefined;
-      }
-      known = named;
-      this.#join(stream, named, session);
-      return named;
-    };
-  }
-
-  #join(stream: Stream, nodeId: string, session: Session): void {
+  #join(call: GrpcCall, nodeId: string | undefined, session: Session): string | undefined {
+    const { onlyNode } = this.#options;
+    if (nodeId === undefined || nodeId === "" || (onlyNode !== undefined && nodeId !== onlyNode)) {
+      call.fail(grpcStatus.permissionDenied, `this socket belongs to node ${JSON.stringify(onlyNode ?? "")}`);
+      return undefined;
+    }
     const sessions = this.#sessions.get(nodeId) ?? new Set();
     this.#sessions.set(nodeId, sessions.add(session));
-    stream.once("close", () => {
-      sessions.delete(session);
-      if (sessions.size === 0) this.#sessions.delete(nodeId);
-      this.#options.changed(nodeId);
-    });
     const resources = this.#resources.get(nodeId);
     if (resources) session.update(resources);
+    return nodeId;
+  }
+
+  #part(nodeId: string, session: Session): void {
+    const sessions = this.#sessions.get(nodeId);
+    sessions?.delete(session);
+    if (sessions?.size === 0) this.#sessions.delete(nodeId);
+    this.#options.changed(nodeId);
   }
 
   #refused(nodeId: string, kind: ResourceKind, reason: string): void {
@@ -255,18 +184,48 @@ export class AdsServer {
   }
 }
 
+const protocols = new Map<string, (call: GrpcCall) => Session>([
+  [`${ADS}/DeltaAggregatedResources`, deltaSession],
+  [`${ADS}/StreamAggregatedResources`, wholeSession],
+]);
+
+function deltaSession(call: GrpcCall): Session<DeltaAsked> {
+  const delta = new DeltaStream();
+  const send = (responses: readonly StreamResponse[]): void => {
+    for (const response of responses) call.send(deltaBytes(response));
+  };
+  return {
+    read: readDelta,
+    answer: (kind, { subscribe, unsubscribe, known, nonce, refusal }) =>
+      send(delta.request({ kind, subscribe, unsubscribe, known, nonce, refusal })),
+    update: (resources) => send(delta.update(resources)),
+    status: (kind) => delta.status(kind),
+    acceptedVersion: (kind, name) => delta.acceptedVersion(kind, name),
+  };
+}
+
+function wholeSession(call: GrpcCall): Session<WholeAsked> {
+  const whole = new WholeStream();
+  const send = (responses: readonly WholeResponse[]): void => {
+    for (const response of responses) call.send(wholeBytes(response));
+  };
+  return {
+    read: readWhole,
+    answer: (kind, { names, version, nonce, refusal }) => send(whole.request({ kind, names, version, nonce, refusal })),
+    update: (resources) => send(whole.update(resources)),
+    status: (kind) => whole.status(kind),
+    acceptedVersion: undefined,
+  };
+}
+
 /** Reads a message. An invalid message ends its stream, but not the server. */
-function parsed<T>(stream: Stream, read: () => T): T | undefined {
+function parsed<T>(call: GrpcCall, read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    fail(stream, status.INVALID_ARGUMENT, failureOf(error).message);
+    call.fail(grpcStatus.invalidArgument, failureOf(error).message);
     return undefined;
   }
-}
-
-function fail(stream: Stream, code: status, details: string): void {
-  stream.emit("error", { code, details });
 }
 
 /** Encodes a `DiscoveryResponse`. Its fields are version_info (1), resources (2), type_url (4) and nonce (5). */
@@ -278,19 +237,3 @@ function wholeBytes({ kind, version, nonce, resources }: WholeResponse): Buffer 
     textField(5, nonce),
   ]);
 }
-
-const asIs = (bytes: Buffer): Buffer => bytes;
-const ADS = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
-const bidirectional = {
-  requestStream: true,
-  responseStream: true,
-  requestSerialize: asIs,
-  requestDeserialize: asIs,
-  responseSerialize: asIs,
-  responseDeserialize: asIs,
-} as const;
-
-const service: ServiceDefinition = {
-  delta: { path: `${ADS}/DeltaAggregatedResources`, ...bidirectional },
-  whole: { path: `${ADS}/StreamAggregatedResources`, ...bidirectional },
-};

@@ -217,7 +217,7 @@ export class WorkloadProxy implements Disposable {
   }
 
   #isCurrent(): boolean {
-    if (!this.#sent || !this.#ads.status(this.#request.proxy.id).isConnected) return false;
+    if (!this.#sent || !this.#ads.isConnected(this.#request.proxy.id)) return false;
     // A proxy without listeners needs no acknowledgements. Envoy asks for certificates only if something uses them, so
     // it might never acknowledge all resources.
     return this.#sent.set.listener.size === 0 || this.#sent.resources.every((each) => this.#isAcknowledged(each));

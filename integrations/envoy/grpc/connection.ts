@@ -1,0 +1,289 @@
+/**
+ * The server's side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it.
+ * docs/decisions/0225-the-control-plane-speaks-http2-itself.md explains why it does not use `node:http2`.
+ */
+import type { Socket } from "node:net";
+import { PathReader } from "./header-blocks.ts";
+
+const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+const FRAME_HEAD_BYTES = 9;
+const FRAME_BYTES_MAX = 16_384;
+const HEADER_BYTES_MAX = 16_384;
+/** A client that lets more buffers than this wait on a stream asks without reading, and is disconnected. */
+const WAITING_BUFFERS_MAX = 64;
+const FIRST_WINDOW = 65_535;
+const ID_MASK = 0x7fff_ffff;
+const INITIAL_WINDOW_SIZE = 4;
+const NO_BYTES: Buffer = Buffer.alloc(0);
+const frame = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8, continuation: 9 } as const;
+const flag = { endStream: 1, acknowledged: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
+const errorCode = { none: 0, protocol: 1 } as const;
+
+/** The flow control of a stream, or of the whole connection, which has the ID 0. */
+interface Flow {
+  readonly id: number;
+  /** The number of bytes that may still be sent. */
+  window: number;
+  /** The number of received bytes that the client has not been allowed to replace yet. */
+  owed: number;
+}
+
+interface StreamListener {
+  received(bytes: Buffer): void;
+  closed(): void;
+}
+
+interface Stream extends Flow {
+  readonly listener: StreamListener;
+  readonly waiting: Buffer[];
+}
+
+/** Is called for each request. It must call `accept` or `end`, and it must limit the number of accepted streams. */
+type StreamAcceptor = (connection: Connection, id: number, path: string) => void;
+
+class ProtocolError extends Error {}
+
+export class Connection {
+  readonly #socket: Socket;
+  readonly #requested: StreamAcceptor;
+  readonly #streams = new Map<number, Stream>();
+  readonly #flow: Flow = { id: 0, window: FIRST_WINDOW, owed: 0 };
+  readonly #paths = new PathReader();
+  #initialWindow = FIRST_WINDOW;
+  #lastId = 0;
+  #hasPreface = false;
+  #isReading = false;
+  /** The beginning of a frame whose end has not arrived. */
+  #rest = NO_BYTES;
+  /** A header block that the next frame must continue. */
+  #headers: { readonly id: number; readonly block: Buffer } | undefined;
+  /** The content of the latest data frames, which all belong to one stream. */
+  #run: { readonly id: number; readonly bytes: Buffer; readonly from: number; to: number } | undefined;
+
+  constructor(socket: Socket, requested: StreamAcceptor) {
+    this.#socket = socket;
+    this.#requested = requested;
+  }
+
+  start(): void {
+    this.#socket
+      .on("data", (bytes: Buffer) => this.#received(bytes))
+      .on("drain", () => this.#socket.resume())
+      .on("close", () => {
+        for (const id of this.#streams.keys()) this.#forget(id);
+      })
+      .resume();
+  }
+
+  accept(id: number, headers: Buffer, listener: StreamListener): void {
+    this.#streams.set(id, { id, window: this.#initialWindow, owed: 0, listener, waiting: [] });
+    this.#write(frame.headers, flag.endHeaders, id, headers);
+  }
+
+  /** Sends bytes without copying them, so that many streams can share them. */
+  send(id: number, ...parts: readonly Buffer[]): void {
+    const stream = this.#streams.get(id);
+    if (!stream) return;
+    if (stream.waiting.push(...parts) > WAITING_BUFFERS_MAX) this.#socket.destroy();
+    else if (!this.#isReading) this.#flush();
+  }
+
+  /** Sends the last headers of a stream, and tells the client to stop sending. */
+  end(id: number, headers: Buffer): void {
+    this.#flush();
+    this.#write(frame.headers, flag.endHeaders | flag.endStream, id, headers);
+    this.#write(frame.reset, 0, id, numbers(errorCode.none));
+    this.#forget(id);
+  }
+
+  #forget(id: number): void {
+    const stream = this.#streams.get(id);
+    this.#streams.delete(id);
+    stream?.listener.closed();
+  }
+
+  #received(piece: Buffer): void {
+    const socket = this.#socket;
+    socket.cork();
+    this.#isReading = true;
+    try {
+      this.#readFrames(this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]));
+    } catch (thrown) {
+      if (!(thrown instanceof ProtocolError)) throw thrown;
+      const reason = Buffer.concat([numbers(this.#lastId, errorCode.protocol), Buffer.from(thrown.message)]);
+      this.#write(frame.goAway, 0, 0, reason);
+      socket.uncork();
+      return void socket.destroy();
+    }
+    this.#isReading = false;
+    this.#flush();
+    socket.uncork();
+    // Without this pause, a client that asks but never reads could fill the memory with answers.
+    if (socket.writableLength > 0 && socket.writableNeedDrain) socket.pause();
+  }
+
+  #readFrames(bytes: Buffer): void {
+    let at = this.#readPreface(bytes);
+    while (this.#hasPreface && at + FRAME_HEAD_BYTES <= bytes.length && !this.#socket.destroyed) {
+      const length = bytes.readUIntBE(at, 3);
+      demand(length <= FRAME_BYTES_MAX, "a frame is too large");
+      if (at + FRAME_HEAD_BYTES + length > bytes.length) break;
+      this.#readFrame(bytes, at, at + FRAME_HEAD_BYTES + length);
+      at += FRAME_HEAD_BYTES + length;
+    }
+    this.#deliver();
+    this.#rest = at === bytes.length ? NO_BYTES : Buffer.from(bytes.subarray(at));
+  }
+
+  /** Returns the position of the first frame. */
+  #readPreface(bytes: Buffer): number {
+    if (this.#hasPreface || bytes.length < PREFACE.length) return 0;
+    demand(PREFACE.equals(bytes.subarray(0, PREFACE.length)), "this socket speaks only HTTP/2");
+    this.#hasPreface = true;
+    this.#write(frame.settings, 0, 0, NO_BYTES);
+    return PREFACE.length;
+  }
+
+  #readFrame(bytes: Buffer, at: number, end: number): void {
+    const type = bytes.readUInt8(at + 3);
+    const flags = bytes.readUInt8(at + 4);
+    const id = bytes.readUInt32BE(at + 5) & ID_MASK;
+    const payload = bytes.subarray(at + FRAME_HEAD_BYTES, end);
+    const isContinuation = type === frame.continuation;
+    demand(isContinuation ? this.#headers?.id === id : !this.#headers, "the frames of a header block are out of order");
+    if (type === frame.data) return this.#readData(id, flags, payload, bytes);
+    this.#deliver();
+    if (type === frame.headers) this.#readHeaders(id, flags, contentOf(payload, flags, flags & flag.priority ? 5 : 0));
+    else if (isContinuation) this.#readHeaders(id, flags, payload);
+    else if (type === frame.reset) this.#forget(id);
+    else if (type === frame.window) this.#readWindow(id, payload);
+    else if (flags & flag.acknowledged) return;
+    else if (type === frame.settings) this.#readSettings(payload);
+    else if (type === frame.ping) this.#write(frame.ping, flag.acknowledged, 0, Buffer.from(payload));
+  }
+
+  /**
+   * Joins consecutive data frames of a stream inside the buffer in which they arrived. Envoy's first request fills four
+   * frames, and a new buffer for it would cost more than everything else that is done with it.
+   */
+  #readData(id: number, flags: number, payload: Buffer, bytes: Buffer): void {
+    const content = contentOf(payload, flags, 0);
+    if (this.#run?.id === id) this.#run.to += content.copy(bytes, this.#run.to);
+    else {
+      this.#deliver();
+      const from = content.byteOffset - bytes.byteOffset;
+      this.#run = { id, bytes, from, to: from + content.length };
+    }
+    this.#replenish(this.#flow, payload.length);
+    const stream = this.#streams.get(id);
+    if (stream) this.#replenish(stream, payload.length);
+  }
+
+  #deliver(): void {
+    const run = this.#run;
+    this.#run = undefined;
+    if (run) this.#streams.get(run.id)?.listener.received(run.bytes.subarray(run.from, run.to));
+  }
+
+  #replenish(flow: Flow, bytes: number): void {
+    flow.owed += bytes;
+    if (flow.owed < FIRST_WINDOW / 2) return;
+    this.#write(frame.window, 0, flow.id, numbers(flow.owed));
+    flow.owed = 0;
+  }
+
+  #readHeaders(id: number, flags: number, fragment: Buffer): void {
+    const block = Buffer.concat([this.#headers?.block ?? NO_BYTES, fragment]);
+    demand(block.length <= HEADER_BYTES_MAX, "the headers are too large");
+    this.#headers = flags & flag.endHeaders ? undefined : { id, block };
+    if (this.#headers) return;
+    const path = this.#pathIn(block);
+    // Further headers on a known stream are trailers, which mean nothing in a gRPC request.
+    if (id <= this.#lastId) return;
+    this.#lastId = id;
+    this.#requested(this, id, path);
+  }
+
+  #pathIn(block: Buffer): string {
+    try {
+      return this.#paths.read(block);
+    } catch {
+      throw new ProtocolError("a header block is malformed");
+    }
+  }
+
+  #readWindow(id: number, payload: Buffer): void {
+    demand(payload.length === 4, "a window update is malformed");
+    const flow = id === 0 ? this.#flow : this.#streams.get(id);
+    if (flow) flow.window += payload.readUInt32BE() & ID_MASK;
+  }
+
+  /** Only the window matters. The other settings allow or limit things that this server never does. */
+  #readSettings(payload: Buffer): void {
+    demand(payload.length % 6 === 0, "the settings are malformed");
+    const before = this.#initialWindow;
+    for (let at = 0; at < payload.length; at += 6)
+      if (payload.readUInt16BE(at) === INITIAL_WINDOW_SIZE) this.#initialWindow = payload.readUInt32BE(at + 2);
+    for (const stream of this.#streams.values()) stream.window += this.#initialWindow - before;
+    this.#write(frame.settings, flag.acknowledged, 0, NO_BYTES);
+  }
+
+  /** Sends as much of the waiting data as the windows allow. */
+  #flush(): void {
+    this.#socket.cork();
+    for (const stream of this.#streams.values()) while (this.#sendData(stream));
+    this.#socket.uncork();
+  }
+
+  /** Sends one data frame. Returns false if there was nothing to send, or no room for it. */
+  #sendData(stream: Stream): boolean {
+    const { waiting } = stream;
+    const waitingBytes = waiting.reduce((sum, part) => sum + part.length, 0);
+    const length = Math.min(waitingBytes, FRAME_BYTES_MAX, stream.window, this.#flow.window);
+    if (length <= 0 || !this.#socket.writable) return false;
+    stream.window -= length;
+    this.#flow.window -= length;
+    this.#socket.write(frameHead(length, frame.data, 0, stream.id));
+    for (let rest = length; rest > 0; ) {
+      const part = waiting.shift() as Buffer;
+      if (part.length > rest) waiting.unshift(part.subarray(rest));
+      this.#socket.write(part.length > rest ? part.subarray(0, rest) : part);
+      rest -= part.length;
+    }
+    return true;
+  }
+
+  #write(type: number, flags: number, id: number, payload: Buffer): void {
+    if (!this.#socket.writable) return;
+    this.#socket.write(frameHead(payload.length, type, flags, id));
+    if (payload.length > 0) this.#socket.write(payload);
+  }
+}
+
+function demand(isTrue: boolean, complaint: string): void {
+  if (!isTrue) throw new ProtocolError(complaint);
+}
+
+/** Returns a payload without its padding, and without `skipped` bytes at the beginning. */
+function contentOf(payload: Buffer, flags: number, skipped: number): Buffer {
+  const isPadded = (flags & flag.padded) !== 0;
+  const from = skipped + (isPadded ? 1 : 0);
+  const to = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
+  demand(from <= to, "a frame is shorter than its padding");
+  return to - from === payload.length ? payload : payload.subarray(from, to);
+}
+
+function frameHead(length: number, type: number, flags: number, id: number): Buffer {
+  const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
+  head.writeUIntBE(length, 0, 3);
+  head[3] = type;
+  head[4] = flags;
+  head.writeUInt32BE(id, 5);
+  return head;
+}
+
+function numbers(...values: readonly number[]): Buffer {
+  const bytes = Buffer.allocUnsafe(4 * values.length);
+  for (const [at, value] of values.entries()) bytes.writeUInt32BE(value, 4 * at);
+  return bytes;
+}

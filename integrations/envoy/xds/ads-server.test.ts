@@ -1,0 +1,180 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect, constants, type IncomingHttpHeaders } from "node:http2";
+import { createConnection } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client, credentials, type ServiceError, status } from "@grpc/grpc-js";
+import fc from "fast-check";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { type Logger, orThrow, type Timers } from "#core/base";
+import { Encoder } from "../encode.ts";
+import { headerBlock } from "../grpc/header-blocks.ts";
+import { encodeSet } from "../resource-set.ts";
+import { typeUrls } from "../resources/common.ts";
+import { AdsServer } from "./ads-server.ts";
+import { bytesField, textField } from "./wire.ts";
+
+const DELTA = "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources";
+const logger: Logger = { log: () => undefined, child: () => logger };
+const asIs = (bytes: Buffer): Buffer => bytes;
+/** No test has enough connections to depend on the timers of the admission queue. */
+const timers: Timers = { after: () => ({ cancel: () => undefined }) };
+
+/** Starts a server for the node `own`, which also knows the resources of the node `other`. */
+async function world(padding = "") {
+  const folder = mkdtempSync(join(tmpdir(), "ads-"));
+  const socket = join(folder, "ads.sock");
+  const ads = new AdsServer({ logger, timers, onlyNode: "own", streamsMax: 2, changed: () => undefined });
+  for (const node of ["own", "other"]) {
+    const name = `cluster-of-${node}`;
+    ads.set(node, orThrow(encodeSet([{ kind: "cluster", name, json: { name, altStatName: padding } }], new Encoder())));
+  }
+  orThrow(await ads.listen(socket));
+  const client = new Client(`unix:${socket}`, credentials.createInsecure());
+  const session = connect("http://ads", { createConnection: () => createConnection(socket) }).on("error", asIs);
+  onTestFinished(() => {
+    client.close();
+    session.destroy();
+    ads.close();
+    rmSync(folder, { recursive: true });
+  });
+  const call = (first: Buffer, path = DELTA) => {
+    const stream = client.makeBidiStreamRequest(path, asIs, asIs);
+    const received: string[] = [];
+    const failed = new Promise<ServiceError>((resolve) => stream.on("error", resolve));
+    stream.on("data", (bytes: Buffer) => received.push(bytes.toString())).write(first);
+    return { stream, received, failed };
+  };
+  const raw = () => session.request({ ":method": "POST", ":path": DELTA }).on("error", asIs);
+  return { ads, call, raw, socket };
+}
+
+function requestOf(node: string, ...more: Uint8Array[]): Buffer {
+  return Buffer.concat([bytesField(1, textField(1, node)), textField(2, typeUrls.cluster), ...more]);
+}
+
+function headOf(bytes: number, flag = 0): Buffer {
+  const head = Buffer.from([flag, 0, 0, 0, 0]);
+  head.writeUInt32BE(bytes, 1);
+  return head;
+}
+
+const framed = (message: Buffer): Buffer => Buffer.concat([headOf(message.length), message]);
+
+function frameOf(type: number, flags: number, payload: Uint8Array, id = 1): Buffer {
+  return Buffer.concat([Buffer.from([0, payload.length >> 8, payload.length, type, flags, 0, 0, 0, id]), payload]);
+}
+
+/** Sends frames on a new connection, and returns all that the server answers. */
+async function answerTo(path: string, frames: readonly Buffer[]): Promise<string> {
+  const socket = createConnection(path).end(
+    Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), ...frames]),
+  );
+  return (await socket.toArray()).join("");
+}
+
+test("a client gets the resources of the socket's node, and nothing if it claims to be another node", async () => {
+  const { call } = await world();
+  const thief = call(requestOf("other"));
+  thief.stream.write(requestOf("own"));
+  expect(await thief.failed).toMatchObject({
+    code: status.PERMISSION_DENIED,
+    details: 'this socket belongs to node "own"',
+  });
+  expect(thief.received).toEqual([]);
+  const own = call(requestOf("own", textField(99, "x".repeat(200_000))));
+  await once(own.stream, "data");
+  expect(own.received).toEqual([expect.stringContaining("cluster-of-own")]);
+});
+
+test("invalid requests, unknown methods and too many streams end only their own stream", async () => {
+  const { ads, call } = await world();
+  await once(call(requestOf("own")).stream, "data");
+  expect((await call(requestOf("own"), "/other/Method").failed).code).toBe(status.UNIMPLEMENTED);
+  const second = call(requestOf("own"));
+  await once(second.stream, "data");
+  expect((await call(requestOf("own")).failed).code).toBe(status.RESOURCE_EXHAUSTED);
+  second.stream.write(Buffer.from([10, 100]));
+  expect((await second.failed).code).toBe(status.INVALID_ARGUMENT);
+  expect(ads.isConnected("own")).toBe(true);
+});
+
+test("messages may be empty, and may arrive byte by byte", async () => {
+  const { ads, raw } = await world();
+  const stream = raw().resume();
+  const messages = [requestOf("own"), Buffer.alloc(0), requestOf("own", textField(6, "1"))];
+  for (const byte of Buffer.concat(messages.map(framed)))
+    await new Promise((resolve) => stream.write(Buffer.from([byte]), resolve));
+  await vi.waitFor(() => expect(ads.acceptedVersion("own", "cluster", "cluster-of-own")).toBeDefined(), 10_000);
+});
+
+test.each([
+  ["compressed", headOf(1, 1), status.UNIMPLEMENTED],
+  ["too large", headOf(2 ** 30), status.RESOURCE_EXHAUSTED],
+])("a message that is %s closes its stream, although the client keeps it open", async (_, head, code) => {
+  const { ads, raw } = await world();
+  const stream = raw();
+  stream.write(framed(requestOf("own")));
+  await once(stream, "data");
+  stream.resume().write(head);
+  const [trailers] = (await once(stream, "trailers")) as [IncomingHttpHeaders];
+  expect(trailers["grpc-status"]).toBe(String(code));
+  await vi.waitFor(() => expect(ads.isConnected("own")).toBe(false), 10_000);
+});
+
+test("a response that is larger than the client's window arrives completely", async () => {
+  const { call } = await world("x".repeat(1_000_000));
+  const { stream, received } = call(requestOf("own"));
+  await once(stream, "data");
+  expect(received[0]?.includes("x".repeat(1_000_000))).toBe(true);
+});
+
+test("a client that asks without reading is disconnected", async () => {
+  const { raw } = await world("x".repeat(100_000));
+  const stream = raw();
+  stream.write(framed(requestOf("own")));
+  const again = requestOf("own", textField(3, "cluster-of-own"));
+  for (let nonce = 1; nonce < 100; nonce++)
+    stream.write(Buffer.concat([requestOf("own", textField(6, nonce.toString(16))), again].map(framed)));
+  await new Promise((resolve) => stream.session?.once("close", resolve));
+});
+
+test("pings are answered, and padded or continued frames are understood", async () => {
+  const { socket } = await world();
+  const options = { createConnection: () => createConnection(socket), paddingStrategy: constants.PADDING_STRATEGY_MAX };
+  const session = connect("http://ads", { ...options, settings: { headerTableSize: 0 } }).on("error", asIs);
+  onTestFinished(() => session.destroy());
+  const stream = session.request({ ":method": "POST", ":path": DELTA, other: "~{}".repeat(500) }).on("error", asIs);
+  stream.write(framed(requestOf("own")));
+  expect(String(await once(stream, "data"))).toContain("cluster-of-own");
+  expect(await new Promise((resolve) => session.ping(resolve))).toBeNull();
+
+  const block = headerBlock({ ":path": DELTA });
+  const frames = [
+    frameOf(1, 0, block.subarray(0, 9)),
+    frameOf(9, 4, block.subarray(9)),
+    frameOf(0, 0, framed(requestOf("own"))),
+  ];
+  expect(await answerTo(socket, frames)).toContain("cluster-of-own");
+});
+
+test("random frames never disturb another connection", async () => {
+  const { ads, call, socket } = await world();
+  await once(call(requestOf("own")).stream, "data");
+  const payload = fc.uint8Array({ maxLength: 12 });
+  const frame = fc.tuple(fc.nat(10), fc.nat(63), payload, fc.nat(3)).map((parts) => frameOf(...parts));
+  const opening = frameOf(1, 4, headerBlock({ ":path": DELTA }));
+  for (const frames of fc.sample(fc.array(frame), { numRuns: 300, seed: 1 }))
+    expect(await answerTo(socket, [opening, ...frames])).not.toContain("cluster-of");
+  expect(ads.isConnected("own")).toBe(true);
+});
+
+test("closing the server ends its connections", async () => {
+  const { ads, call } = await world();
+  const { stream, failed } = call(requestOf("own"));
+  await once(stream, "data");
+  ads.close();
+  await failed;
+  await vi.waitFor(() => expect(ads.isConnected("own")).toBe(false), 10_000);
+});
