@@ -35,7 +35,8 @@ export interface Order {
 
 export type Report =
   | { readonly kind: "ready" }
-  | { readonly kind: "configured"; readonly lastMs: number; readonly cpuMs: number }
+  /** `responseBytes` has the size of each response that the first proxy got. */
+  | { readonly kind: "configured"; readonly lastMs: number; readonly cpuMs: number; readonly responseBytes: number[] }
   | { readonly kind: "changed"; readonly bytes: number };
 
 /**
@@ -57,6 +58,7 @@ class Fleet {
   readonly order: Order;
   readonly node = realNode();
   readonly #subscriptions = new Map<string, Uint8Array>();
+  readonly #responseBytes: number[] = [];
   #configured = 0;
   #changes = 0;
   #changedBytes = 0;
@@ -75,18 +77,19 @@ class Fleet {
         await new Envoy(at, this).configured;
         if (++this.#configured < streams) continue;
         const { user, system } = process.cpuUsage(cpuBefore);
-        say({ kind: "configured", lastMs: performance.now() - beganMs, cpuMs: (user + system) / 1000 });
+        const [lastMs, cpuMs] = [performance.now() - beganMs, (user + system) / 1000];
+        say({ kind: "configured", lastMs, cpuMs, responseBytes: this.#responseBytes });
       }
     };
     await Promise.all(Array.from({ length: width }, lane));
   }
 
   /**
-   * Counts the bytes of a response. Only responses that arrive after all proxies are configured count, because they
-   * carry the endpoint change that the benchmark measures.
+   * Counts the bytes of a response. Responses that arrive after all proxies are configured carry the endpoint change
+   * that the benchmark measures.
    */
-  count(bytes: number): void {
-    if (this.#configured < this.order.streams) return;
+  count(at: number, bytes: number): void {
+    if (this.#configured < this.order.streams) return void (at === 0 && this.#responseBytes.push(bytes));
     this.#changedBytes += bytes;
     if (++this.#changes === this.order.streams) say({ kind: "changed", bytes: this.#changedBytes });
   }
@@ -112,6 +115,7 @@ class Envoy {
   readonly #fleet: Fleet;
   readonly #stream: RawGrpcStream;
   readonly #missing: Set<string>;
+  readonly #at: number;
   readonly #caller: number;
   #buffered: Buffer[] = [];
   #resolve: () => void = () => undefined;
@@ -121,18 +125,19 @@ class Envoy {
     this.#fleet = fleet;
     this.#missing = new Set(hasListeners ? Object.values(typeOf) : [typeOf.cluster, typeOf.endpoint]);
     if (callers) this.#missing.add(SECRET);
+    this.#at = at;
     this.#caller = at % (callers ?? 1);
     this.configured = new Promise((resolve) => (this.#resolve = resolve));
     this.#stream = new RawGrpcStream(callers ? `${socket}.${at}` : socket, PATH, (bytes) => this.#take(bytes));
     const id = field(1, Buffer.from(`node-${at}`));
-    this.#send(field(1, Buffer.concat([id, fleet.node])), field(2, Buffer.from(typeOf.cluster)));
+    this.#send(fieldHead(1, id.length + fleet.node.length), id, fleet.node, field(2, Buffer.from(typeOf.cluster)));
   }
 
   #send(...parts: readonly Uint8Array[]): void {
-    const prefix = Buffer.alloc(PREFIX_BYTES);
+    const prefix = Buffer.allocUnsafe(PREFIX_BYTES).fill(0);
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     prefix.writeUInt32BE(length, 1);
-    this.#stream.write(Buffer.concat([prefix, ...parts]));
+    this.#stream.write(prefix, ...parts);
   }
 
   #take(bytes: Buffer): void {
@@ -148,7 +153,7 @@ class Envoy {
 
   #message(bytes: Buffer): void {
     const { typeUrl, nonce } = headOf(bytes);
-    this.#fleet.count(bytes.length);
+    this.#fleet.count(this.#at, bytes.length);
     const isFirst = this.#missing.delete(typeUrl);
     // Subscriptions to dependent resources come before the acknowledgement, as in Envoy.
     if (isFirst && typeUrl === typeOf.cluster)
@@ -186,10 +191,14 @@ function headOf(bytes: Buffer): { readonly typeUrl: string; readonly nonce: stri
 
 /** Encodes a length-delimited protobuf field. */
 function field(number: number, value: Uint8Array): Buffer {
+  return Buffer.concat([fieldHead(number, value.length), value]);
+}
+
+function fieldHead(number: number, length: number): Buffer {
   const head = [number * 8 + 2];
-  let rest = value.length;
+  let rest = length;
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) head.push((rest % 0x80) | 0x80);
-  return Buffer.concat([Buffer.from([...head, rest]), value]);
+  return Buffer.from([...head, rest]);
 }
 
 function say(report: Report): void {

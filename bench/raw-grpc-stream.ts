@@ -9,6 +9,7 @@ const FRAME_HEAD_BYTES = 9;
 const FRAME_BYTES_MAX = 16_384;
 const WINDOW_BYTES = 65_535;
 const WINDOW_MAX = 2 ** 31 - 1;
+const JOINED_BYTES_MAX = 4096;
 const STREAM = 1;
 const RETRY_MS = 100;
 const frame = { data: 0, headers: 1, settings: 4, ping: 6, windowUpdate: 8 } as const;
@@ -20,8 +21,10 @@ export class RawGrpcStream {
   #socket: Socket;
   readonly #take: (bytes: Buffer) => void;
   #buffered: Buffer = Buffer.alloc(0);
-  #pending: Buffer[] = [];
-  #isOpen = false;
+  readonly #pending: Uint8Array[] = [];
+  #pendingBytes = 0;
+  /** The frames for the next write to the socket. */
+  #output: Uint8Array[] = [];
   /** The number of bytes that may still be sent on the connection and on the stream. */
   #windows = { connection: WINDOW_BYTES, stream: WINDOW_BYTES };
   #initialWindow = WINDOW_BYTES;
@@ -42,34 +45,48 @@ export class RawGrpcStream {
       setTimeout(() => (this.#socket = this.#connect(socketPath, path)), RETRY_MS);
     });
     socket.once("connect", () => {
-      socket.write(preface(path));
-      this.#isOpen = true;
+      this.#output.push(preface(path));
       this.#send();
     });
     return socket;
   }
 
-  write(bytes: Buffer): void {
-    this.#pending.push(bytes);
-    this.#send();
+  /**
+   * Call this before the stream has connected, or from `take`. Like Envoy, the stream sends all its answers to one piece of
+   * input together.
+   */
+  write(...parts: readonly Uint8Array[]): void {
+    this.#pending.push(...parts);
+    for (const part of parts) this.#pendingBytes += part.length;
   }
 
   #send(): void {
-    if (!this.#isOpen) return;
-    const frames: Buffer[] = [];
-    for (let next = this.#pending[0]; next; next = this.#pending[0]) {
-      const length = Math.min(next.length, FRAME_BYTES_MAX, this.#windows.connection, this.#windows.stream);
+    while (this.#pendingBytes > 0) {
+      const length = Math.min(this.#pendingBytes, FRAME_BYTES_MAX, this.#windows.connection, this.#windows.stream);
       if (length <= 0) break;
-      frames.push(headOf(length, frame.data, 0, STREAM), next.subarray(0, length));
+      this.#output.push(headOf(length, frame.data, 0, STREAM));
+      this.#moveToOutput(length);
       this.#windows.connection -= length;
       this.#windows.stream -= length;
-      if (length === next.length) this.#pending.shift();
-      else this.#pending[0] = next.subarray(length);
     }
-    if (frames.length === 0) return;
+    const output = this.#output;
+    if (output.length === 0) return;
+    this.#output = [];
+    // Joining is faster than several writes, unless it would copy a large part.
+    if (output.every(({ length }) => length < JOINED_BYTES_MAX)) return void this.#socket.write(Buffer.concat(output));
     this.#socket.cork();
-    for (const part of frames) this.#socket.write(part);
+    for (const part of output) this.#socket.write(part);
     this.#socket.uncork();
+  }
+
+  #moveToOutput(bytes: number): void {
+    this.#pendingBytes -= bytes;
+    for (let rest = bytes; rest > 0; ) {
+      const part = this.#pending.shift() as Uint8Array;
+      if (part.length > rest) this.#pending.unshift(part.subarray(rest));
+      this.#output.push(part.length > rest ? part.subarray(0, rest) : part);
+      rest -= part.length;
+    }
   }
 
   #read(bytes: Buffer): void {
@@ -81,16 +98,16 @@ export class RawGrpcStream {
       rest = rest.subarray(end);
     }
     this.#buffered = rest;
+    this.#send();
   }
 
   #frame(type: number, flags: number, stream: number, payload: Buffer): void {
     const isAcknowledged = (flags & ACKNOWLEDGED) !== 0;
     if (type === frame.data) this.#take(payload);
-    else if (type === frame.windowUpdate) {
+    else if (type === frame.windowUpdate)
       this.#windows[stream === 0 ? "connection" : "stream"] += payload.readUInt32BE();
-      this.#send();
-    } else if (type === frame.settings && !isAcknowledged) this.#settings(payload);
-    else if (type === frame.ping && !isAcknowledged) this.#socket.write(frameOf(frame.ping, ACKNOWLEDGED, 0, payload));
+    else if (type === frame.settings && !isAcknowledged) this.#settings(payload);
+    else if (type === frame.ping && !isAcknowledged) this.#output.push(frameOf(frame.ping, ACKNOWLEDGED, 0, payload));
   }
 
   #settings(payload: Buffer): void {
@@ -100,8 +117,7 @@ export class RawGrpcStream {
       this.#windows.stream += size - this.#initialWindow;
       this.#initialWindow = size;
     }
-    this.#socket.write(frameOf(frame.settings, ACKNOWLEDGED, 0, Buffer.alloc(0)));
-    this.#send();
+    this.#output.push(frameOf(frame.settings, ACKNOWLEDGED, 0, Buffer.alloc(0)));
   }
 }
 
@@ -138,7 +154,7 @@ function frameOf(type: number, flags: number, stream: number, payload: Buffer): 
 }
 
 function headOf(length: number, type: number, flags: number, stream: number): Buffer {
-  const head = Buffer.alloc(FRAME_HEAD_BYTES);
+  const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
   head.writeUIntBE(length, 0, 3);
   head[3] = type;
   head[4] = flags;
