@@ -10,10 +10,14 @@ import { AdmissionQueue, Encoder, type Resource } from "#integrations/envoy";
 import type { MeshSource } from "#mesh/source";
 import { WorkloadProxy } from "#mesh/workload";
 import { NativeRegion, sampleSidecar } from "#test/support";
+import type { Report } from "./mesh-client.ts";
+import { reportAgainstFanOut } from "./mesh-fan-out.ts";
 import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";
 import { report } from "./ratio.ts";
 
 const SERVICES = 1_000;
+/** With fewer streams, a raw fan-out is too short to be measured. */
+const FAN_OUT_STREAMS_MIN = 1_000;
 const NEW_PORT = "9876";
 
 interface Shape {
@@ -48,6 +52,8 @@ async function oneChange(shape: Shape): Promise<boolean> {
     report({ name: "resources encoded for one change", values: [encoded], atMost: 1 }),
     report({ name: "bytes sent ÷ bytes of the resource", values: [bytes / needed], atMost: 1.1 }),
     report({ name: "last acknowledgement (s)", values: [lastMs / 1000], atMost: 1 }),
+    shape.proxies < FAN_OUT_STREAMS_MIN ||
+      (await reportAgainstFanOut("change", { streams: shape.proxies, responseBytes: [bytes / shape.proxies], lastMs })),
   ].every(Boolean);
 }
 
@@ -56,13 +62,15 @@ async function reconnects(shape: Shape): Promise<boolean> {
   const delay = monitorEventLoopDelay({ resolution: 5 });
   delay.enable();
   const cpuBefore = process.cpuUsage();
-  const lastMs = await node.connect(shape.proxies);
+  const { lastMs, cpuMs, responseBytes } = await node.connect(shape.proxies);
   const { user, system } = process.cpuUsage(cpuBefore);
   delay.disable();
   return [
     report({ name: "time until all proxies are configured (s)", values: [lastMs / 1000], atMost: 5 }),
     report({ name: "loop delay, 99th percentile (ms)", values: [delay.percentile(99) / 1e6], atMost: 50 }),
     report({ name: "processor time of the control plane (s)", values: [(user + system) / 1e6] }),
+    report({ name: "processor time of all simulated proxies (s)", values: [cpuMs / 1000] }),
+    await reportAgainstFanOut("reconnect", { streams: shape.proxies, responseBytes, lastMs }),
   ].every(Boolean);
 }
 
@@ -97,12 +105,12 @@ class BusyNode implements Disposable {
     return node;
   }
 
-  /** Connects the proxies, `width` at a time. Returns the time until the last one had its configuration. */
-  async connect(width: number): Promise<number> {
+  /** Connects the proxies, `width` at a time. Resolves when the last one has its configuration. */
+  async connect(width: number): Promise<Extract<Report, { kind: "configured" }>> {
     await this.clients.order({ streams: this.proxies.length, width, hasListeners: true, callers: this.#callers });
-    const { lastMs } = await this.clients.report("configured");
+    const configured = await this.clients.report("configured");
     await this.untilAll("every proxy is ready", (at) => this.proxies[at]?.hasAccepted === true);
-    return lastMs;
+    return configured;
   }
 
   /** Checks a proxy only when it has changed, so that the checks add little to the measured time. */

@@ -14,6 +14,7 @@ import {
   resourcesOf,
   samples,
 } from "#integrations/envoy";
+import { reportAgainstFanOut } from "./mesh-fan-out.ts";
 import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";
 import { report } from "./ratio.ts";
 
@@ -61,6 +62,7 @@ async function oneChange(): Promise<boolean> {
       atMost: 1.1,
     }),
     report({ name: "last acknowledgement (s)", values: [lastMs / 1000], atMost: 1 }),
+    await reportAgainstFanOut("change", { streams: STREAMS, responseBytes: [bytes / STREAMS], lastMs }),
   ];
   process.stdout.write(`until all is written: ${setMs.toFixed(0)} ms\n`);
   process.stdout.write(`memory per stream with ${SERVICES} services: ${memoryKib.toFixed(0)} KiB\n`);
@@ -76,7 +78,7 @@ async function reconnects(): Promise<boolean> {
   delay.enable();
   await world.proxies.order({ streams: RECONNECTING, width: RECONNECTING, hasListeners: true });
   const cpuBefore = process.cpuUsage();
-  const { lastMs, cpuMs } = await world.proxies.report("configured");
+  const { lastMs, cpuMs, responseBytes } = await world.proxies.report("configured");
   const { user, system } = process.cpuUsage(cpuBefore);
   delay.disable();
   const met = [
@@ -91,6 +93,7 @@ async function reconnects(): Promise<boolean> {
     `processor time of the control plane: ${ownSeconds} s, of all clients: ${(cpuMs / 1000).toFixed(1)} s\n`,
   );
   process.stdout.write(`memory per stream with ${UPSTREAMS_EACH} services: ${memoryKib.toFixed(0)} KiB\n`);
+  met.push(await reportAgainstFanOut("reconnect", { streams: RECONNECTING, responseBytes, lastMs }));
   return met.every(Boolean);
 }
 
