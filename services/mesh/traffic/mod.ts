@@ -2,6 +2,7 @@
 export { SystemCheckRunner } from "./canary/check-runner.ts";
 export { CanaryController, type CanaryEnd, type CanaryView, type CanaryWatcher } from "./canary/controller.ts";
 export { explainCanary, type Explanation } from "./canary/explain.ts";
+export { queryPrometheus } from "./canary/probe-http.ts";
 export { readCallers } from "./canary/readings.ts";
 export { CanaryRecord, commandOf } from "./canary/record.ts";
 export { checkSecrets } from "./canary/secrets.ts";

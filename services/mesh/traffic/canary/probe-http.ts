@@ -1,4 +1,4 @@
-import { Secret, type Timers } from "#core/base";
+import { err, ok, type Result, Secret, type Timers } from "#core/base";
 import {
   type CheckOutcome,
   outcomeOfSamples,
@@ -40,19 +40,37 @@ export async function probeWeb(source: WebSource, context: ProbeContext): Promis
  * inconclusive, because that says nothing about the new version.
  */
 export async function probePrometheus(source: PrometheusSource, context: ProbeContext): Promise<CheckOutcome> {
-  const headers = resolveHeaders(source, context.env);
-  if (!headers.ok) return inconclusive(headers.failure.message);
-  const { timers, timeoutMs, signal } = context;
+  const series = await queryPrometheus(source, context);
+  return series.ok ? outcomeOfSamples(series.value.flat(), source) : inconclusive(series.failure.message);
+}
+
+interface QueryTime {
+  readonly endMs?: number;
+  readonly range?: { readonly startMs: number; readonly stepMs: number };
+}
+
+/** Returns the values of each series that a query finds, the oldest first. Without a range, each series has one. */
+export async function queryPrometheus(
+  source: Pick<PrometheusSource, "address" | "query" | "headers" | "secretHeaders">,
+  { env, timers, timeoutMs, signal }: ProbeContext,
+  { endMs, range }: QueryTime = {},
+): Promise<Result<number[][]>> {
+  const headers = resolveHeaders(source, env);
+  if (!headers.ok) return headers;
   const query = new URLSearchParams({ query: source.query, timeout: `${Math.ceil(timeoutMs)}ms` });
-  const url = new Secret(`${source.address.replace(/(?<!\/)\/+$/, "")}/api/v1/query?${query.toString()}`);
+  const timesMs = range ? { start: range.startMs, end: endMs, step: range.stepMs } : { time: endMs };
+  for (const [name, ms] of Object.entries(timesMs)) if (ms !== undefined) query.set(name, String(ms / 1000));
+  const path = `/api/v1/${range ? "query_range" : "query"}?${query.toString()}`;
+  const url = new Secret(`${source.address.replace(/(?<!\/)\/+$/, "")}${path}`);
   const answer = await sendHttp(
     { method: "GET", url, headers: headers.value, timeoutMs, signal, bodyMax: BODY_MAX },
     timers,
   );
-  if (!answer.ok) return inconclusive(`Prometheus: ${answer.failure.message}`);
-  const samples = samplesIn(answer.value.text);
-  if (typeof samples === "string") return inconclusive(`Prometheus: status ${answer.value.status}: ${samples}`);
-  return outcomeOfSamples(samples, source);
+  if (!answer.ok) return err(answer.failure.code, `Prometheus: ${answer.failure.message}`);
+  const series = seriesIn(answer.value.text, range && (endMs ?? 0) - range.stepMs / 2);
+  return typeof series === "string"
+    ? err("invalid", `Prometheus: status ${answer.value.status}: ${series}`)
+    : ok(series);
 }
 
 interface QueryAnswer {
@@ -61,15 +79,24 @@ interface QueryAnswer {
   readonly data?: { readonly resultType?: string; readonly result?: unknown };
 }
 
-/** Returns the values of a scalar or an instant vector, or a message that says what is wrong. */
-function samplesIn(text: string): number[] | string {
+/**
+ * Returns the values of a scalar or an instant vector, or a message that says what is wrong. With `freshMs`, it expects
+ * the answer to a range query, and leaves out the series that have ended before that time.
+ */
+function seriesIn(text: string, freshMs: number | undefined): number[][] | string {
   const parsed = parse(text);
   if (parsed?.status !== "success")
     return typeof parsed?.error === "string" ? shown(parsed.error) : "the answer does not come from Prometheus";
   const { resultType, result } = parsed.data ?? {};
-  if (resultType === "scalar") return [sampleOf(result)];
+  if (resultType === "scalar") return [[sampleOf(result)]];
+  if (freshMs !== undefined && resultType === "matrix" && Array.isArray(result))
+    return result.flatMap((each: { readonly values?: unknown } | null) => {
+      const pairs: unknown[] = Array.isArray(each?.values) ? each.values : [];
+      const last = pairs.at(-1);
+      return Array.isArray(last) && Number(last[0]) * 1000 >= freshMs ? [pairs.map(sampleOf)] : [];
+    });
   if (resultType !== "vector" || !Array.isArray(result)) return "the query gives neither a vector nor a scalar";
-  return result.map((each: { readonly value?: unknown } | null) => sampleOf(each?.value));
+  return result.map((each: { readonly value?: unknown } | null) => [sampleOf(each?.value)]);
 }
 
 function parse(text: string): QueryAnswer | undefined {
