@@ -135,6 +135,9 @@ function stepCounter(): (rows: number) => boolean {
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {
   if (job.status !== "dead" || job.submitTimeMs > nowMs - rules.jobAgeMs) return false;
   if (isParent(job) && !job.stop) return false;
+  // A job that was scaled to zero is dead, but an autoscaler will start it again when there is work.
+  const isAtZero = job.taskGroups?.some(({ count, scaling }) => count === 0 && scaling?.enabled);
+  if (isAtZero && !job.stop && job.parentId === "") return false;
   const counts = store.allocations.countsOf(job.namespace, job.id);
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;
