@@ -43,3 +43,4 @@ export {
 } from "./node-stream.ts";
 export { type AllocationChanges, encodedJob, type PushedChanges, PushReader, splitPush } from "./push.ts";
 export { packReport, reportBytes } from "./report.ts";
+export { type AllocCounters, UsageCounters } from "./usage-counters.ts";

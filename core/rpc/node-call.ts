@@ -1,6 +1,17 @@
 import { HostVolume } from "#core/model";
 import { LogPagesRequest } from "#core/model";
-import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
+import {
+  bool,
+  bytes,
+  int,
+  list,
+  ref,
+  struct,
+  text,
+  type DraftFields,
+  type InferFields,
+  type Struct,
+} from "#core/schema";
 import { SendDisk } from "./disk.ts";
 import { WireFailure } from "./failure.ts";
 import {
@@ -87,6 +98,8 @@ const openRequestFields = {
   renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
   diagnosis: ref(130, () => DiagnosisRequest, { nullable: true }),
   proxies: ref(170, () => TaskRequest, { nullable: true }),
+  /** The ids of allocations. The answer is `UsageCounters` as JSON. */
+  usageCounters: list(220, text),
 };
 /**
  * Asks a node to carry out a request. A server cannot connect to a node, so the node opens a call on its second

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Clock, err, ok, type Result, type Timers } from "#core/base";
 import { type AllocResourceUsage, CheckResult, type HostStats, type TemplateStatus } from "#core/model";
-import type { CommandRequest, NodeAnswer } from "#core/rpc";
+import type { AllocCounters, CommandRequest, NodeAnswer } from "#core/rpc";
 import { pauseOverrides } from "#core/runner";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
@@ -11,7 +11,7 @@ import type { Allocations } from "./allocations.ts";
 import type { GarbageCollector } from "./garbage.ts";
 import { HostSampler } from "./host-stats.ts";
 import type { TaskCommands } from "./task-commands.ts";
-import { UsageSampler } from "./usage.ts";
+import { readCounters, UsageSampler } from "./usage.ts";
 
 /** The interval over which CPU usage is measured. */
 const MEASURE_MS = 200;
@@ -139,6 +139,17 @@ export class ClientCommands {
     await sampler.usage(runner.value, task, this.#options.clock.nowMs());
     await this.#measuringTime();
     return ok(await sampler.usage(runner.value, task, this.#options.clock.nowMs()));
+  }
+
+  /** Reads the counters of allocations for the autoscaler, and leaves out those that cannot be measured. */
+  async usageCounters(allocIds: readonly string[]): Promise<AllocCounters[]> {
+    const { allocations, clock, coreMhz } = this.#options;
+    const all = allocIds.map(async (allocId) => {
+      const runner = allocations.get(allocId);
+      const counters = runner && (await readCounters(runner));
+      return counters ? [{ ...counters, allocId, coreMhz, atMs: clock.monotonicMs() }] : [];
+    });
+    return (await Promise.all(all)).flat();
   }
 
   async hostStats(): Promise<HostStats> {

@@ -8,7 +8,15 @@ import {
   LogPages,
   TemplateStatus,
 } from "#core/model";
-import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
+import {
+  type AnswerFrame,
+  type FileRequest,
+  type LogsRequest,
+  type MetaRequest,
+  type NodeAnswer,
+  type OpenRequest,
+  UsageCounters,
+} from "#core/rpc";
 import type { Struct } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { AllocFiles, StreamRequest } from "#client/files";
@@ -47,6 +55,10 @@ export async function answerRequest(
   if (open.usage)
     return asText(await commands.usage(open.usage.allocId, open.usage.task), (used) =>
       encodeJson(AllocResourceUsage, used),
+    );
+  if (open.usageCounters?.length)
+    return asText(ok(await commands.usageCounters(open.usageCounters)), (allocations) =>
+      encodeJson(UsageCounters, { allocations }),
     );
   const templates = open.templates ?? open.renderTemplates;
   if (templates)

@@ -1,10 +1,26 @@
 import type { AllocResourceUsage, CpuStats, MemoryStats, ResourceUsage, TaskResourceUsage } from "#core/model";
+import type { AllocCounters } from "#core/rpc";
 import type { AllocRunner } from "#client/alloc";
 import type { TaskUsage } from "#client/driver/contract";
 
 interface Sample {
   readonly atMs: number;
   readonly usage: TaskUsage;
+}
+
+/** Adds up the counters of an allocation's running tasks. If a driver does not answer, the result is undefined. */
+export async function readCounters(
+  runner: AllocRunner,
+): Promise<Pick<AllocCounters, "runs" | "cpuSeconds" | "memoryBytes"> | undefined> {
+  const tasks = runner.liveTasks();
+  const answers = await Promise.all(tasks.map(({ driver, runId }) => driver.usage(runId)));
+  const usages = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
+  if (usages.length === 0 || usages.length < tasks.length) return undefined;
+  return {
+    runs: tasks.map(({ runId }) => runId).join(),
+    cpuSeconds: usages.reduce((sum, { userSeconds, systemSeconds }) => sum + userSeconds + systemSeconds, 0),
+    memoryBytes: Math.round(usages.reduce((sum, { rssBytes }) => sum + rssBytes, 0)),
+  };
 }
 
 /** Measures the resources that allocations use. CPU times are percentages of the time since the last call. */
