@@ -50,10 +50,19 @@ export function decodeBlock(spec: BlockSpec, block: ScopedBlock, evaluator: Eval
   return new BlockDecoder(spec, evaluator, writtenBlock(block, written)).decode(block);
 }
 
-function writtenBlock({ type, labels, typeSpan }: ScopedBlock, siblings: WrittenBlock[]): WrittenBlock {
+type BlockSource = Pick<ScopedBlock, "type" | "labels" | "typeSpan" | "body">;
+
+function writtenBlock({ type, labels, typeSpan }: BlockSource, siblings: WrittenBlock[]): WrittenBlock {
   const block: WrittenBlock = { type, labels, span: typeSpan, attributes: new Map(), blocks: [] };
   siblings.push(block);
   return block;
+}
+
+function writtenFreeBlock(block: BlockSource, siblings: WrittenBlock[]): void {
+  const written = writtenBlock(block, siblings);
+  if (block.body.kind !== "native") return;
+  written.attributes = new Map(block.body.attributes.map((item) => [item.name, item]));
+  for (const nested of block.body.blocks) writtenFreeBlock(nested, written.blocks);
 }
 
 class BlockDecoder {
@@ -138,9 +147,7 @@ class BlockDecoder {
   }
 
   private free(block: ScopedBlock, field: string): void {
-    const written = writtenBlock(block, this.#written.blocks);
-    if (block.body.kind === "native")
-      written.attributes = new Map(block.body.attributes.map((item) => [item.name, item]));
+    writtenFreeBlock(block, this.#written.blocks);
     this.#draft[field] = decodeFree(block.body, block.scope, this.#evaluator);
   }
 

@@ -1,5 +1,7 @@
 import type { Attribute, Label, Span } from "#core/hcl";
 
+const PATH_STEP = /[^.[]+(?:\["(?:[^"\\]|\\.)*"\])?/g;
+
 /** A block as it is written in the file. It is kept so that problems found later can refer to its line. */
 export interface WrittenBlock {
   readonly type: string;
@@ -14,8 +16,8 @@ export interface JobPart {
   readonly group: string | undefined;
   readonly task: string | undefined;
   /**
-   * The name of a block or an argument. Dots separate nested names, as in `network.mode`. If this is absent, the part
-   * is the whole job, group or task.
+   * The name of a block or an argument. Dots separate nested names, as in `network.mode`, and a block may have a
+   * label, as in `check["cpu"]`. If this is absent, the part is the whole job, group or task.
    */
   readonly block?: string;
 }
@@ -31,7 +33,7 @@ export function findPart(job: WrittenBlock, { group, task, block }: JobPart): Sp
   const [innermost] = owners as [WrittenBlock];
   if (block === undefined) return innermost.labels[0] ?? innermost.span;
   for (const owner of owners) {
-    const found = findInside(owner, block.split("."));
+    const found = findInside(owner, block.match(PATH_STEP) ?? []);
     if (found !== undefined) return found;
   }
   return innermost.span;
@@ -45,7 +47,7 @@ function findInside(owner: WrittenBlock, [name = "", ...rest]: readonly string[]
   const attribute = owner.attributes.get(name);
   if (attribute !== undefined) return rest.length === 0 ? attribute.expression : attribute.nameSpan;
   for (const block of owner.blocks) {
-    if (block.type !== name) continue;
+    if (name !== block.type && name !== `${block.type}[${JSON.stringify(block.labels[0]?.value)}]`) continue;
     const found = rest.length === 0 ? block.span : findInside(block, rest);
     if (found !== undefined) return found;
   }
