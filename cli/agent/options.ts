@@ -8,6 +8,7 @@ import { err, type LogLevel, ok, type Result } from "#core/base";
 import { parseLevel } from "#cli/platform";
 import { advertised, refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
+import { refuseAutoscalerSettings } from "./autoscaler-settings.ts";
 import { refuseDynamicPorts } from "./dynamic-ports.ts";
 import { refuseJobLimits } from "./job-limits.ts";
 import { refuseMeshSettings } from "./mesh-settings.ts";
@@ -240,7 +241,10 @@ function check(options: AgentOptions): Result<AgentOptions> {
     });
   }
   const refusal = serverEnabled
-    ? (refuseClusterSettings(settings) ?? refuseJobLimits(settings) ?? refuseMeshSettings(settings))
+    ? (refuseClusterSettings(settings) ??
+      refuseJobLimits(settings) ??
+      refuseMeshSettings(settings) ??
+      refuseAutoscalerSettings(settings))
     : undefined;
   if (refusal) return refusal;
   if (

@@ -8,6 +8,7 @@ import type { HttpServer } from "#server/http";
 import type { DiskRelay } from "#server/nodes";
 import type { HostVolumes } from "#server/volumes";
 import { openAudit } from "./audit-part.ts";
+import { openAutoscaler } from "./autoscaler-part.ts";
 import { openBackupSchedule } from "./backup-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
@@ -43,6 +44,7 @@ interface Parts {
   volumes?: HostVolumes;
   timelines?: Disposable;
   progressive?: Disposable;
+  autoscaler?: Disposable;
   dns?: DnsPart;
   link?: InnerLink;
   client?: ClientNode;
@@ -103,11 +105,13 @@ async function startParts(
   parts.volumes = openVolumes(server, ports.clients, machine);
   parts.timelines = openTimelines(options, server, ports.clients, machine);
   const progressive = (parts.progressive = openProgressive(options, server, ports.clients, machine));
+  const autoscaler = (parts.autoscaler = openAutoscaler(options, server, ports.clients, machine));
   const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
   const http: HttpServer = new HttpServer({
     ...ports,
     connectToRegion,
     progressive,
+    autoscaler,
     volumes: parts.volumes,
     audit: parts.audit,
   });
@@ -229,6 +233,7 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.volumes?.close();
   parts.timelines?.[Symbol.dispose]();
   parts.progressive?.[Symbol.dispose]();
+  parts.autoscaler?.[Symbol.dispose]();
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();

@@ -16,6 +16,7 @@ import {
 } from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
 import { Destinations } from "#server/progressive";
+import { autoscalerSettings } from "./autoscaler-settings.ts";
 import type { DiskRoom } from "./disk-room.ts";
 import { writeGatewayEntries } from "./gateway-entries.ts";
 import { jobLimits, trackedJobVersions } from "./job-limits.ts";
@@ -73,7 +74,7 @@ export function createUserServices(
       },
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
-      limits: jobLimits(settings),
+      limits: { ...jobLimits(settings), autoscaler: autoscalerSettings(settings) },
       refuseDestinations: (job) => new Destinations(settings.mesh?.endpoint).refuseJob(job),
       ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul, proposeUnlessFull) }),
     }),

@@ -49,13 +49,13 @@ export function violationText({ rule, group, task, block, message }: Violation):
 
 const QUOTED = String.raw`"(?:[^"\\\x00-\x1f]|\\["\\bfnrt]|\\u[\da-f]{4})*"`;
 const LINE = new RegExp(
-  String.raw`(?:[a-z-]{1,20} policy "[\w-]+", )?rule "[\w-]+"(?:, group (${QUOTED}))?(?:, task (${QUOTED}))?(?:, ([\w.]+))?: .*`,
+  String.raw`(?:(?:[a-z-]{1,20} policy "[\w-]+", )?rule "[\w-]+"|Autoscaler(?=, group ))(?:, group (${QUOTED}))?(?:, task (${QUOTED}))?(?:, ((?:[\w.-]|\[${QUOTED}\])+))?: .*`,
   "g",
 );
 
 /**
- * Prefixes each violation in `text` with its position in the job file. The violations are parsed from the text because
- * only the command line has the file, and Nomad's API returns errors and warnings as plain strings.
+ * Prefixes each violation in `text`, and each problem of a scaling policy, with its position in the job file. They are
+ * parsed from the text because only the command line has the file, and Nomad's API returns them as plain strings.
  */
 export function withPlaces(text: string, placeOf: (part: Part) => string): string {
   return text.replaceAll(LINE, (line, group?: string, task?: string, block?: string) => {

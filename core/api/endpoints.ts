@@ -21,6 +21,7 @@ import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { notBuiltEndpoints } from "./not-built-endpoints.ts";
 import { parseBool, type QueryText } from "./query.ts";
 import { progressiveEndpoints } from "./progressive-endpoints.ts";
+import { scalingEndpoints } from "./scaling-endpoints.ts";
 import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
@@ -253,24 +254,7 @@ export const endpoints = {
     access: allOf(inNamespace("scale-job", "submit-job"), registration),
     help: "changes the count of a group",
   },
-  "scaling.policies": {
-    methods: READ,
-    path: "/v1/scaling/policies",
-    kind: "read",
-    access: inNamespaceOf("list", "list-scaling-policies", ["list-jobs", "read-job"]),
-    query: {
-      job: { type: "text", help: "list only policies of this job" },
-      type: { type: "text", help: "list only policies of this type" },
-    },
-    help: "lists scaling policies",
-  },
-  "scaling.policy": {
-    methods: READ,
-    path: "/v1/scaling/policy/:id",
-    kind: "read",
-    access: inNamespaceOf("scaling-policy", "read-scaling-policy", ["list-jobs", "read-job"]),
-    help: "reads a scaling policy",
-  },
+  ...scalingEndpoints,
   "allocations.list": {
     methods: READ,
     path: "/v1/allocations",

@@ -2,6 +2,7 @@ import { auditKeys } from "./audit-keys.ts";
 import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
+import { autoscalerKeys } from "./autoscaler-keys.ts";
 import { meshKeys } from "./mesh-keys.ts";
 import { snapshotKeys } from "./snapshot-keys.ts";
 import { otlpKeys } from "./telemetry-keys.ts";
@@ -417,6 +418,7 @@ export const agentKeys = {
   plugin: { kind: "labelled", keys: pluginKeys },
   limits: { kind: "block", keys: limitsKeys },
   mesh: { kind: "block", keys: meshKeys },
+  autoscaler: { kind: "block", keys: autoscalerKeys },
   snapshots: { kind: "block", keys: snapshotKeys },
   audit: { kind: "block", keys: auditKeys },
   reporting: { kind: "block", keys: reportingKeys },

@@ -1,3 +1,4 @@
+import { policyErrors } from "#core/autoscaler";
 import type { Job, TaskGroup } from "#core/model";
 import { isTimeZone, parseCron } from "#core/values";
 import { failed, firstIndexes, grouped, type Problems, quoted, when } from "./problems.ts";
@@ -114,6 +115,7 @@ function groupProblems(group: TaskGroup, job: Job): Problems {
     ...progressiveProblems(group, job),
     ...migrateProblems(group.migrate, job),
     ...scalingProblems(group.scaling, group),
+    ...policyErrors(job, group),
     ...networkProblems(group),
     ...volumeProblems(group, job.type),
     ...deviceLimitProblems(group),

@@ -132,6 +132,12 @@ const consensus = {
 };
 
 const scheduling = {
+  "drover.autoscaler.evaluations": counter("", "Evaluations of scaling policies, by their outcome.", ["state"]),
+  "drover.autoscaler.changes": counter("", "Counts that the autoscaler has changed.", [
+    ...JOB,
+    "task_group",
+    "direction",
+  ]),
   "nomad.nomad.broker.total_ready": gauge("", "Evaluations that a worker could take now."),
   "nomad.nomad.broker.total_unacked": gauge("", "Evaluations that workers are processing."),
   "nomad.nomad.broker.total_pending": gauge("", "Evaluations that wait for another one of the same job."),

@@ -323,6 +323,21 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     namespaces: "The namespaces whose jobs may use it. By default, all may.",
     secret_headers: "Headers that the servers add to each request. Each value is `env:NAME` or `file:PATH`.",
   },
+  autoscaler: {
+    "": "Configures [autoscaling](../../autoscaling.md). All servers of a region should have the same block.",
+    mode: usually(
+      "on",
+      'With `opt-in`, only policies with `autoscaler = "builtin"` are acted on. With `off`, none are.',
+    ),
+    default_cooldown: usually("5m", "The `cooldown` of a policy that sets none."),
+    default_evaluation_interval: usually("10s", "The `evaluation_interval` of a policy that sets none."),
+  },
+  "autoscaler.prometheus": {
+    "": "Lets checks query a Prometheus server. They name the label of this block as their `source`.",
+    url: "The address of the server.",
+    namespaces: "The namespaces whose jobs may query it, and so read all its metrics. `*` stands for all.",
+    secret_headers: "Headers that the servers add to each request. Each value is `env:NAME` or `file:PATH`.",
+  },
   tls: {
     "": "Encrypts the connections of the agent with [TLS](../../tls.md).",
     http: usually(false, "Uses TLS for the HTTP API."),

@@ -166,8 +166,9 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
   ui: { "": "Describes the job for people who look at it.", description: "A text about the job." },
   link: { "": "Shows a link beside the job.", label: "The text of the link.", url: "The address of the link." },
   scaling: {
-    "": "Limits the count of the group, and stores a policy for an autoscaler.",
+    "": "Limits the count of the group, and says how it is [scaled automatically](../../autoscaling.md).",
     ...SCALING,
+    policy: "The [checks and cooldowns](../../autoscaling.md#the-policy) of the autoscaler.",
     min: ["The lowest count.", "the count of the group"],
     max: "The highest count.",
     type: "The kind of scaling. Only `horizontal` is possible.",

@@ -1,3 +1,4 @@
+import type { Clock } from "#core/base";
 import { type Applied, type Command, encodeCommand, StateMachine } from "#core/fsm";
 import { Store } from "#core/store";
 
@@ -13,10 +14,11 @@ export interface LogBook {
 
 const START_MS = 1_700_000_000_000;
 
-export function logBook(): LogBook {
+/** With a clock, the entries get its time instead. */
+export function logBook(clock?: Clock): LogBook {
   const machine = new StateMachine(new Store());
   const entries: Uint8Array[] = [];
-  const nowMs = (): number => START_MS + entries.length * 1000;
+  const nowMs = (): number => clock?.nowMs() ?? START_MS + entries.length * 1000;
   return {
     nowMs,
     machine,

@@ -26,8 +26,7 @@ export interface RegionBook extends LogBook {
   names(slots: readonly number[]): string[];
 }
 
-export function regionBook(nodes: readonly Node[] = [], jobs: readonly Job[] = []): RegionBook {
-  const book = logBook();
+export function regionBook(nodes: readonly Node[] = [], jobs: readonly Job[] = [], book = logBook()): RegionBook {
   const { store } = book;
   const random = new Prng(1);
   const region: RegionBook = {

@@ -11,6 +11,7 @@ import {
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
+import { readStatuses, statusText } from "./statuses.ts";
 import { targetText } from "./target.ts";
 
 const WRONG_ARGUMENTS = `This command takes one of the following argument conditions:
@@ -21,7 +22,7 @@ export const command: Command = {
   path: ["scaling", "policy", "info"],
   summary: "Display an individual Nomad scaling policy",
   usage: "[options] <policy_id>",
-  help: "Shows a scaling policy. The beginning of its id is enough. Without an id, -json and -t show all policies.",
+  help: "Shows a scaling policy and the last decisions of the autoscaler. The beginning of its id is enough. Without an id, -json and -t show all policies.",
   usesApi: true,
   flags: [...jsonAndTemplateFlags, { name: "verbose", type: "bool", help: "Shows ids in full." }],
   run,
@@ -51,6 +52,8 @@ async function run(context: Context): Promise<number> {
     ["Max", max],
   ]);
   io.out(`${pairs}\n\nPolicy:\n${indentJson(encodeValue(policy.value.policy))}\n`);
+  const status = (await readStatuses(context, { prefix: id })).get(id);
+  if (status) io.out(`\n${statusText(status)}\n`);
   return 0;
 }
 

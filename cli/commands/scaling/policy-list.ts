@@ -9,13 +9,14 @@ import {
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
+import { readStatuses } from "./statuses.ts";
 import { targetText } from "./target.ts";
 
 export const command: Command = {
   path: ["scaling", "policy", "list"],
   summary: "Display all Nomad scaling policies",
   usage: "[options]",
-  help: "Lists the scaling policies of jobs.",
+  help: "Lists the scaling policies of jobs. For a policy with checks, it also shows what the autoscaler last decided.",
   usesApi: true,
   flags: [
     { name: "job", type: "text", value: "job", help: "Lists only policies of this job." },
@@ -37,8 +38,13 @@ async function run(context: Context): Promise<number> {
   const policies = await api.list("scaling.policies", ScalingPolicyListStub, { query });
   if (!policies.ok) return fail(context, PREFIX, policies.failure);
   const show = idShower(flags.bool("verbose"));
-  const rows = policies.value.map(({ id, enabled, type, target }) => [show(id), enabled, type, targetText(target)]);
-  io.out(rows.length === 0 ? "No policies found\n" : `${columns([["ID", "Enabled", "Type", "Target"], ...rows])}\n`);
+  const statuses = await readStatuses(context, { job: query.job });
+  const header = ["ID", "Enabled", "Type", "Target", ...(statuses.size > 0 ? ["State", "Reason"] : [])];
+  const rows = policies.value.map(({ id, enabled, type, target }) => {
+    const { state = "-", reason = "the policy has no checks" } = statuses.get(id) ?? {};
+    return [show(id), enabled, type, targetText(target), state, reason].slice(0, header.length);
+  });
+  io.out(rows.length === 0 ? "No policies found\n" : `${columns([header, ...rows])}\n`);
   return 0;
 }
 

@@ -25,6 +25,7 @@ import type { Identities, Keyring } from "#server/keyring";
 import type { Membership } from "#server/membership";
 import type { CallerReport } from "#core/model";
 import type { Mesh } from "#server/mesh";
+import type { ScalingStatuses } from "#server/autoscaler";
 import type { ProgressiveCommand } from "#server/progressive";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { SignIn } from "#server/sign-in";
@@ -146,6 +147,7 @@ export interface HttpPorts {
   readonly membership: Membership;
   readonly mesh: Mesh;
   readonly progressive: ProgressivePort;
+  readonly autoscaler: ScalingStatuses;
   readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;

@@ -1,3 +1,4 @@
+import { type AutoscalerSettings, policyWarnings } from "#core/autoscaler";
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
 import {
@@ -30,6 +31,7 @@ export interface JobLimits {
   readonly priorityDefault: number;
   /** Whether `mesh.provider` is `native`. */
   readonly prefersNativeMesh?: boolean;
+  readonly autoscaler?: AutoscalerSettings;
 }
 
 export interface AdmissionContext extends KnownClusters {
@@ -98,6 +100,7 @@ export function check(
       ...multiregionWarnings(draft.value),
       ...unsupported(draft.value, known),
       ...vaultWarnings(checked.job, context),
+      ...(limits?.autoscaler ? policyWarnings(checked.job, limits.autoscaler) : []),
     ],
   });
 }

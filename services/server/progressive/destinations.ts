@@ -20,8 +20,8 @@ export class Destinations {
     this.#endpoints = endpoints;
   }
 
-  /** Refuses an `endpoint` block that could never match. */
-  refuseSettings(): Result<never> | undefined {
+  /** Refuses an `endpoint` block that could never match. `field` is the name of such blocks. */
+  refuseSettings(field = "mesh.endpoint"): Result<never> | undefined {
     for (const [name, { url = "", uses = [], secret_headers: secrets = {} }] of Object.entries(this.#endpoints)) {
       const mistakes = [
         !parsed(url) && "url must be an http or https URL",
@@ -30,8 +30,7 @@ export class Destinations {
         !Object.values(secrets).every(isReference) && 'the values of secret_headers must be "env:NAME" or "file:PATH"',
       ];
       const mistake = mistakes.find((each) => each !== false);
-      if (mistake)
-        return err("invalid", `mesh.endpoint ${JSON.stringify(name)}: ${mistake}`, { field: "mesh.endpoint" });
+      if (mistake) return err("invalid", `${field} ${JSON.stringify(name)}: ${mistake}`, { field });
     }
     return undefined;
   }

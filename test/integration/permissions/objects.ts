@@ -50,7 +50,8 @@ export async function createVolume(region: Region, name: string, Namespace = "te
  */
 export async function runWeb(region: Region, namespace = "team", Source = "data"): Promise<string> {
   const Services = [{ Name: "shop", Provider: "nomad" }];
-  const group = { ...NO_ROLLOUT, ...mounting({ Source, Sticky: true }), Services, Scaling: { Min: 0, Max: 2 } };
+  const Scaling = { Min: 0, Max: 2, Policy: { autoscaler: "external", check: [] } };
+  const group = { ...NO_ROLLOUT, ...mounting({ Source, Sticky: true }), Services, Scaling };
   const Actions = [{ Name: "note", Command: "/bin/sh", Args: ["-c", "echo>>local/commands"] }];
   const parts = { script: `: >local/commands; ${LASTING}`, group, task: { Actions, Identity: { File: true } } };
   const allocId = await region.running(await region.place("web", parts, namespace));

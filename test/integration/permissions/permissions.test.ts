@@ -32,7 +32,7 @@ beforeAll(async () => {
   const group = {
     Networks: [{ DynamicPorts: [{ Label: "http" }] }],
     Services: [{ Name: "web", Provider: "nomad", PortLabel: "http" }],
-    Scaling: { Min: 1, Max: 2 },
+    Scaling: { Min: 1, Max: 2, Policy: { autoscaler: "external", check: [] } },
   };
   const job = scriptJob("web", "echo up; exec sleep 600", { group });
   [own, foreign] = await Promise.all([region.run("red", job), region.run("blue", job)]);
@@ -51,6 +51,7 @@ describe.concurrent("another namespace", () => {
     "services",
     "service/web",
     "scaling/policies",
+    "scaling/statuses",
     "namespaces",
     "node/pool/default/jobs",
     "node/NODE/allocations",

@@ -97,6 +97,7 @@ const jobs = [
   row("DELETE /v1/job/<newTag>/versions/good/tag", "submit-job tag-job-version"),
   ...list("GET /v1/scaling/policies", "list-scaling-policies list-jobs + list-scaling-policies read-job", "<scaling>"),
   byId("GET /v1/scaling/policy/<scaling>", "read-scaling-policy list-jobs + read-scaling-policy read-job"),
+  ...list("GET /v1/scaling/statuses", "read-job read-job-scaling", "<scaling>"),
 ];
 
 const FILE = "<alloc>?path=alloc/logs/main.stdout.0";

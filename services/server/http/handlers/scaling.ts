@@ -5,8 +5,10 @@ import {
   ScalingPolicy,
   ScalingPolicyListStub,
   ScalingRequest,
+  ScalingStatus,
   type TaskGroupScaleStatus,
 } from "#core/model";
+import { empty } from "#core/schema";
 import { type JobScalingPolicy, rowKey, type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
 import { isInNamespace } from "../pages.ts";
@@ -101,21 +103,42 @@ function scaleStatus(store: Store, job: Job): JobScaleStatus {
   };
 }
 
-const policies: Handler = (request, ports) => {
+/** The parts of a listing that select the policies of a request. */
+function selection(request: ApiRequest) {
   const [job, type] = [request.query("job") ?? "", request.query("type") ?? ""];
   const { prefix, nextToken, reverse: isReversed } = request.options;
   const from = nextToken !== "" && isReversed ? rowKey(nextToken, "\uffff") : nextToken;
   const isOfNamespace = isInNamespace(request);
-  const isWanted = (policy: JobScalingPolicy): boolean =>
-    isOfNamespace(policy) && (job === "" || policy.target?.["Job"] === job) && policy.type.startsWith(type);
+  return {
+    rows: (store: Store) => ok(store.scalingPolicies.clone().values(prefix, { from, isReversed })),
+    isShown: (policy: JobScalingPolicy): boolean =>
+      isOfNamespace(policy) && (job === "" || policy.target?.["Job"] === job) && policy.type.startsWith(type),
+    token: (policy: JobScalingPolicy) => policy.id,
+  };
+}
+
+const statuses: Handler = (request, ports) => {
+  const selected = selection(request);
   return readList(
     {
+      ...selected,
+      noun: ScalingStatus,
+      watch: () => [watchKey.table("jobs"), watchKey.table("scaling_event")],
+      isShown: (policy, store) => selected.isShown(policy) && ports.autoscaler.statusOf(store, policy) !== undefined,
+      stub: (policy, store) => ports.autoscaler.statusOf(store, policy) ?? empty(ScalingStatus),
+      index: (store) => store.tableIndex("jobs", "scaling_event"),
+    },
+    request,
+    ports,
+  );
+};
+
+const policies: Handler = (request, ports) =>
+  readList(
+    {
+      ...selection(request),
       noun: ScalingPolicyListStub,
       watch: () => [watchKey.table("jobs")],
-      rows: (store) => ok(store.scalingPolicies.clone().values(prefix, { from, isReversed })),
-      isShown: isWanted,
-
-      token: (policy: JobScalingPolicy) => policy.id,
       stub: ({ id, enabled, type, target, createIndex, modifyIndex }: JobScalingPolicy) => ({
         id,
         enabled,
@@ -129,7 +152,6 @@ const policies: Handler = (request, ports) => {
     request,
     ports,
   );
-};
 
 const policy = readOne(
   ScalingPolicy,
@@ -149,4 +171,5 @@ export const scalingHandlers = {
   "job.scale.status": status,
   "scaling.policies": policies,
   "scaling.policy": policy,
+  "scaling.statuses": statuses,
 } satisfies Partial<Handlers>;

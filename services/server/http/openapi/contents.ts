@@ -93,6 +93,7 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "job.action": {},
   "scaling.policies": { page: model.ScalingPolicyListStub },
   "scaling.policy": { answer: model.ScalingPolicy },
+  "scaling.statuses": { page: model.ScalingStatus },
 
   "allocations.list": { page: model.AllocListStub },
   "allocation.read": { answer: model.Allocation },

@@ -1,0 +1,139 @@
+import type { ScalingCheck, Measurement, QueueQuery, UsageQuery } from "#core/autoscaler";
+import { err, messageWithHint, ok, type Result, Semaphore, shortId } from "#core/base";
+import type { Job } from "#core/model";
+import type { AllocCounters } from "#core/rpc";
+import type { Store } from "#core/store";
+import type { AutoscalerPorts } from "./ports.ts";
+
+const NODE_REQUESTS_MAX = 64;
+const PROMETHEUS_REQUESTS_MAX = 16;
+const RANGE_POINTS_MAX = 240;
+const MIB = 1024 * 1024;
+
+interface Allotment {
+  readonly cpuMhz: number;
+  readonly memoryMib: number;
+}
+
+/** The usage of one allocation. The processor's values are missing until two readings can be compared. */
+type Usage = Readonly<Record<UsageQuery["metric"], number | undefined>>;
+
+/** The counters of a group's allocations at the previous evaluation, by the ids of the allocations. */
+export type LastCounters = Map<string, AllocCounters>;
+
+/** Runs the queries of checks. All policies share its limits on requests, and the namespaces take turns. */
+export class Sources {
+  readonly #ports: AutoscalerPorts;
+  readonly #nodeTurns = new Semaphore(NODE_REQUESTS_MAX);
+  readonly #prometheusTurns = new Semaphore(PROMETHEUS_REQUESTS_MAX);
+
+  constructor(ports: AutoscalerPorts) {
+    this.#ports = ports;
+  }
+
+  /** Returns one measurement for each check, and updates `last`. */
+  measure(job: Job, group: string, checks: readonly ScalingCheck[], last: LastCounters): Promise<Measurement[]> {
+    let usages: Promise<Result<Usage>[]> | undefined;
+    return Promise.all(
+      checks.map(async ({ query }): Promise<Measurement> => {
+        if (query.kind === "usage") return aggregate(query, await (usages ??= this.#usages(job, group, last)));
+        if (query.kind === "queue") return countQueue(this.#ports.store, job.namespace, query);
+        if (query.kind === "none") return { values: [], missing: 0 };
+        return inTurn(this.#prometheusTurns, job.namespace, () => this.#askPrometheus(query));
+      }),
+    );
+  }
+
+  /** Sends one request to each node that runs the group. The result has one entry for each running allocation. */
+  async #usages(job: Job, group: string, last: LastCounters): Promise<Result<Usage>[]> {
+    const before = new Map(last);
+    last.clear();
+    const answers = [...runningByNode(this.#ports.store, job, group)].map(async ([nodeId, allotments]) => {
+      const ask = () => this.#ports.askNode(nodeId, [...allotments.keys()]);
+      const answer = await inTurn(this.#nodeTurns, job.namespace, ask);
+      const read = new Map((answer.ok ? answer.value : []).map((counters) => [counters.allocId, counters]));
+      return [...allotments].map(([id, allotment]) => {
+        const counters = read.get(id);
+        if (!counters) {
+          const reason = answer.ok ? "its driver reports no usage" : messageWithHint(answer.failure);
+          return err("unavailable", `allocation ${shortId(id)}: ${reason}`);
+        }
+        last.set(id, counters);
+        return ok(usageOf(counters, before.get(id), allotment));
+      });
+    });
+    return (await Promise.all(answers)).flat();
+  }
+
+  async #askPrometheus(query: Extract<ScalingCheck["query"], { kind: "prometheus" }>): Promise<Measurement> {
+    const { source, text, windowMs, offsetMs, isRange } = query;
+    const endMs = this.#ports.clock.nowMs() - offsetMs;
+    const stepMs = Math.max(1000, Math.ceil(windowMs / RANGE_POINTS_MAX));
+    const range = { startMs: endMs - Math.floor(windowMs / stepMs) * stepMs, stepMs };
+    const time = isRange ? { endMs, range } : offsetMs > 0 ? { endMs } : {};
+    const answer = await this.#ports.askPrometheus(source, { query: text, ...time });
+    if (!answer.ok) return { error: messageWithHint(answer.failure) };
+    const [values, second] = answer.value;
+    if (!values) return { error: "the query finds no series; try it in Prometheus" };
+    if (second) return { error: `the query finds ${answer.value.length} series; combine them with sum() or avg()` };
+    return { values, missing: 0 };
+  }
+}
+
+async function inTurn<T>(turns: Semaphore, namespace: string, work: () => Promise<T>): Promise<T> {
+  await new Promise<void>((begin) => turns.acquire(begin, namespace));
+  return work().finally(() => turns.release());
+}
+
+function runningByNode({ allocations, nodes }: Store, job: Job, group: string): Map<string, Map<string, Allotment>> {
+  const byNode = new Map<string, Map<string, Allotment>>();
+  for (const slot of allocations.ofJob(job.namespace, job.id)) {
+    const isRunning = allocations.desiredAt(slot) === "run" && allocations.clientAt(slot) === "running";
+    if (!isRunning || allocations.groupAt(slot) !== group) continue;
+    const nodeId = nodes.idAt(allocations.columns.node.get(slot));
+    const onNode = byNode.get(nodeId) ?? new Map<string, Allotment>();
+    byNode.set(nodeId, onNode.set(allocations.idAt(slot), allocations.usageAt(slot)));
+  }
+  return byNode;
+}
+
+function usageOf(now: AllocCounters, before: AllocCounters | undefined, { cpuMhz, memoryMib }: Allotment): Usage {
+  const isComparable = before?.runs === now.runs && before.atMs < now.atMs;
+  const cores = isComparable
+    ? Math.max(0, now.cpuSeconds - before.cpuSeconds) / ((now.atMs - before.atMs) / 1000)
+    : NaN;
+  const known = (value: number): number | undefined => (Number.isFinite(value) ? value : undefined);
+  return {
+    cpu: known(100 * cores),
+    "cpu-allocated": known((100 * cores * now.coreMhz) / cpuMhz),
+    memory: now.memoryBytes,
+    "memory-allocated": known((100 * now.memoryBytes) / (memoryMib * MIB)),
+  };
+}
+
+function aggregate({ operation, metric }: UsageQuery, usages: readonly Result<Usage>[]): Measurement {
+  const values = usages
+    .flatMap((usage) => (usage.ok ? (usage.value[metric] ?? []) : []))
+    .sort((left, right) => left - right);
+  if (usages.length === 0) return { error: "no allocation is running" };
+  if (values.length === 0)
+    return {
+      error: usages.find((usage) => !usage.ok)?.failure.message ?? "the allocations have not been measured yet",
+    };
+  const sum = values.reduce((total, value) => total + value, 0);
+  const value = { sum, avg: sum / values.length, min: values[0], max: values.at(-1) }[operation];
+  return { values: [value ?? Number.NaN], missing: usages.length - values.length };
+}
+
+function countQueue(store: Store, namespace: string, { queue, jobId }: QueueQuery): Measurement {
+  const summary = store.summary(namespace, jobId);
+  if (!summary) return { error: `the namespace has no job ${JSON.stringify(jobId.slice(0, 128))}` };
+  const { pending = 0, running = 0 } = summary.children ?? {};
+  const counts = {
+    pending_dispatches: pending,
+    running_dispatches: running,
+    open_dispatches: pending + running,
+    queued_allocations: Object.values(summary.summary ?? {}).reduce((sum, { queued }) => sum + queued, 0),
+  };
+  return { values: [counts[queue]], missing: 0 };
+}
