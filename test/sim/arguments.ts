@@ -32,6 +32,7 @@ export const usage = `usage: npm run sim                          a short tour
        npm run sim -- canary [--seeds N]     canary rollouts (default 10000 of each kind)
        npm run sim -- progressive            the verdicts of progressive deployments (default 10000 of each kind)
        npm run sim -- progressive-regions    progressive deployments through three regions (default 2000 seeds)
+       npm run sim -- autoscaler [--seeds N] load curves for the autoscaler (default 10000)
        npm run sim -- deployment [options]   rollouts of job versions (default 50000 seeds)
        npm run sim -- scheduler [options]    the scheduler against a slow model (default 200000 seeds)
        npm run sim:long                      every history of a small cluster
@@ -66,6 +67,7 @@ const commands = [
   "canary",
   "progressive",
   "progressive-regions",
+  "autoscaler",
   "deployment",
   "scheduler",
   "exhaustive",
@@ -74,6 +76,7 @@ const defaultSeeds = new Map([
   ["canary", 10_000],
   ["progressive", 10_000],
   ["progressive-regions", 2_000],
+  ["autoscaler", 10_000],
   ["deployment", 50_000],
   ["scheduler", 200_000],
 ]);

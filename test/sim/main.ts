@@ -95,6 +95,7 @@ async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
   if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);
   if (args.command === "progressive" || args.command === "progressive-regions") return runProgressive(args);
+  if (args.command === "autoscaler") return (await import("./autoscaler/curves.ts")).runCurves(args, output);
   if (args.command === "canary")
     return (await import("./canary/report.ts")).writeReports(output, args.seeds, args.from)
       ? exitCodes.clean

@@ -17,6 +17,7 @@ export interface Mutant {
     | ScriptWitness
     | GossipWitness
     | LogWitness
+    | CurvesWitness
     | SchedulerWitness
     | RegionWitness
     | FederationWitness;
@@ -35,6 +36,11 @@ export interface GossipWitness {
 /** The seed of a history in which the scheduler and its model disagree. */
 export interface SchedulerWitness {
   readonly history: number;
+}
+
+/** The number of load curves among which the autoscaler fails. */
+export interface CurvesWitness {
+  readonly curves: number;
 }
 
 /** The seed of a region that fails a check. */

@@ -15,6 +15,7 @@ function witnessArguments(witness: Exclude<Mutant["witness"], RegionWitness | Fe
   // A change to the scheduler can alter the history of a seed, so later seeds are tried too in case this one no longer
   // shows the bug.
   if ("history" in witness) return ["scheduler", "--from", String(witness.history), "--seeds", "5000"];
+  if ("curves" in witness) return ["autoscaler", "--seeds", String(witness.curves)];
   if ("log" in witness) return ["log"];
   return ["raft", "--profile", witness.profile, "--seed", String(witness.seed)];
 }

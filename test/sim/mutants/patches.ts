@@ -1,3 +1,4 @@
+import { autoscalerMutants } from "./autoscaler-patches.ts";
 import { federationMutants } from "./federation-patches.ts";
 import { gossipMutants } from "./gossip-patches.ts";
 import { logMutants } from "./log-patches.ts";
@@ -263,6 +264,7 @@ export const mutants: readonly Mutant[] = [
   ...logMutants,
   ...gossipMutants,
   ...schedulerMutants,
+  ...autoscalerMutants,
   ...regionMutants,
   ...federationMutants,
 ];
