@@ -28,7 +28,8 @@ export function statusText({ state, reason, count, evaluateTimeMs, checks, event
     ["Evaluated", evaluateTimeMs === null ? "not yet" : timestamp(evaluateTimeMs)],
   ]);
   const findings = (checks ?? []).map(({ name, value, count: wish, error }) => {
-    return [name, value === null ? "-" : Number(value.toPrecision(4)), wish ?? "no change", error || "-"];
+    if (error !== "") return [name, "-", "-", error];
+    return [name, value === null ? "-" : Number(value.toPrecision(4)), wish ?? "no change", "-"];
   });
   const decisions = (events ?? []).slice(0, DECISIONS_SHOWN).map(decisionRow);
   return [
