@@ -11,14 +11,14 @@ import type { MeshSource } from "#mesh/source";
 import { WorkloadProxy } from "#mesh/workload";
 import { NativeRegion, sampleSidecar } from "#test/support";
 import type { Report } from "./mesh-client.ts";
-import { reportAgainstFanOut } from "./mesh-fan-out.ts";
+import { reportAgainstFanOut, reportChanges, timeRuns } from "./mesh-fan-out.ts";
 import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";
 import { report } from "./ratio.ts";
 
 const SERVICES = 1_000;
 /** With fewer streams, a raw fan-out is too short to be measured. */
 const FAN_OUT_STREAMS_MIN = 1_000;
-const NEW_PORT = "9876";
+const FIRST_NEW_PORT = 9876;
 
 interface Shape {
   readonly proxies: number;
@@ -39,22 +39,35 @@ async function oneChange(shape: Shape): Promise<boolean> {
   using node = await BusyNode.start(shape);
   await node.connect(16);
   const { encoder, clients, proxies } = node;
-  const isNew = ({ kind, name, json }: Resource): boolean =>
-    kind === "endpoint" && name.startsWith("service-0.") && JSON.stringify(json).includes(NEW_PORT);
-  const acknowledgedBy = (at: number) => proxies[at]?.acknowledged().find(isNew);
-  const [encodedBefore, beganMs] = [encoder.encoded, performance.now()];
-  node.region.run("added", { name: "service-0", portLabel: NEW_PORT });
-  await node.untilAll("every proxy has acknowledged it", (at) => acknowledgedBy(at) !== undefined);
-  const [encoded, lastMs] = [encoder.encoded - encodedBefore, performance.now() - beganMs];
+  const added: Resource[] = [];
+  const encodedBefore = encoder.encoded;
+  const times = await timeRuns(
+    (run) => {
+      node.region.run(`added-${run}`, { name: "service-0", portLabel: String(FIRST_NEW_PORT + run) });
+      return node.untilAnswered();
+    },
+    (run) => added.push(acknowledgedByAll(proxies, FIRST_NEW_PORT + run)),
+  );
+  const encoded = (encoder.encoded - encodedBefore) / added.length;
   const { bytes } = await clients.report("changed");
-  const needed = shape.proxies * neededBytes(orThrow(encoder.encode(acknowledgedBy(0) as Resource)));
+  const needed = shape.proxies * neededBytes(orThrow(encoder.encode(added[0] as Resource)));
+  const delivery = { streams: shape.proxies, responseBytes: [bytes / shape.proxies], timesMs: times.warmMs };
   return [
     report({ name: "resources encoded for one change", values: [encoded], atMost: 1 }),
     report({ name: "bytes sent ÷ bytes of the resource", values: [bytes / needed], atMost: 1.1 }),
-    report({ name: "last acknowledgement (s)", values: [lastMs / 1000], atMost: 1 }),
-    shape.proxies < FAN_OUT_STREAMS_MIN ||
-      (await reportAgainstFanOut("change", { streams: shape.proxies, responseBytes: [bytes / shape.proxies], lastMs })),
+    reportChanges(times),
+    shape.proxies < FAN_OUT_STREAMS_MIN || (await reportAgainstFanOut("change", delivery)),
   ].every(Boolean);
+}
+
+/** Returns the endpoints that contain the new port. Throws unless every proxy has acknowledged them. */
+function acknowledgedByAll(proxies: readonly WorkloadProxy[], port: number): Resource {
+  const isNew = ({ kind, name, json }: Resource): boolean =>
+    kind === "endpoint" && name.startsWith("service-0.") && JSON.stringify(json).includes(String(port));
+  const found = proxies.map((proxy) => proxy.acknowledged().find(isNew));
+  if (found.includes(undefined))
+    throw new Error("the measurement ended before every proxy had acknowledged the change");
+  return found[0] as Resource;
 }
 
 async function reconnects(shape: Shape): Promise<boolean> {
@@ -70,7 +83,7 @@ async function reconnects(shape: Shape): Promise<boolean> {
     report({ name: "loop delay, 99th percentile (ms)", values: [delay.percentile(99) / 1e6], atMost: 50 }),
     report({ name: "processor time of the control plane (s)", values: [(user + system) / 1e6] }),
     report({ name: "processor time of all simulated proxies (s)", values: [cpuMs / 1000] }),
-    await reportAgainstFanOut("reconnect", { streams: shape.proxies, responseBytes, lastMs }),
+    await reportAgainstFanOut("reconnect", { streams: shape.proxies, responseBytes, timesMs: [lastMs] }),
   ].every(Boolean);
 }
 
@@ -84,7 +97,7 @@ class BusyNode implements Disposable {
   readonly #built = new Set<string>();
   /** The number of services that have proxies. */
   readonly #callers: number;
-  #changed: ((at: number) => void) | undefined;
+  #reports = 0;
 
   private constructor({ upstreams }: Shape) {
     this.#callers = Math.ceil((SERVICES - 1) / (upstreams - 1));
@@ -109,17 +122,18 @@ class BusyNode implements Disposable {
   async connect(width: number): Promise<Extract<Report, { kind: "configured" }>> {
     await this.clients.order({ streams: this.proxies.length, width, hasListeners: true, callers: this.#callers });
     const configured = await this.clients.report("configured");
-    await this.untilAll("every proxy is ready", (at) => this.proxies[at]?.hasAccepted === true);
+    await this.clients.until(
+      "every proxy is ready",
+      this.proxies.length,
+      (at) => this.proxies[at]?.hasAccepted === true,
+    );
     return configured;
   }
 
-  /** Checks a proxy only when it has changed, so that the checks add little to the measured time. */
-  async untilAll(what: string, isTrueFor: (at: number) => boolean): Promise<void> {
-    const missing = new Set(this.proxies.keys());
-    this.#changed = (at) => void (isTrueFor(at) && missing.delete(at));
-    for (const at of missing) this.#changed(at);
-    await this.clients.until(what, 1, () => missing.size === 0);
-    this.#changed = undefined;
+  /** Waits until each proxy has reported twice: once for its new snapshot, and once for Envoy's answer. */
+  untilAnswered(): Promise<void> {
+    const expected = this.#reports + 2 * this.proxies.length;
+    return this.clients.until("every proxy has answered", 1, () => this.#reports >= expected);
   }
 
   [Symbol.dispose](): void {
@@ -146,7 +160,7 @@ class BusyNode implements Disposable {
       };
       const adsSocket = `${this.clients.socket}.${at}`;
       const changed = (): void => {
-        this.#changed?.(at);
+        this.#reports++;
         this.clients.changed();
       };
       const served = new WorkloadProxy({ proxy, adsSocket, ...admin, changed }, source, ports);

@@ -2,6 +2,7 @@
  * The yardstick for the control plane: a bare server of `@grpc/grpc-js` that writes prepared messages to streams that are
  * already open. It talks to the same simulated proxies, which acknowledge each message.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
@@ -10,6 +11,8 @@ import { SimulatedProxies } from "./mesh-proxies.ts";
 import { report, spreadOf } from "./ratio.ts";
 
 const RUNS = 3;
+/** The pause before each run, in which the work of the previous one ends and a node asks its server for news again. */
+const PAUSE_MS = 250;
 const TYPE = "fan-out";
 /** A simulated proxy counts as configured when it has a response of each of these types. */
 const greetings = ["cluster.v3.Cluster", "endpoint.v3.ClusterLoadAssignment"].map((type) =>
@@ -31,7 +34,29 @@ const delta = {
 export interface Delivery {
   readonly streams: number;
   readonly responseBytes: readonly number[];
-  readonly lastMs: number;
+  readonly timesMs: readonly number[];
+}
+
+/** Measures the control plane and the fan-out in the same way: one cold run, and then several warm ones. */
+export async function timeRuns(
+  deliver: (run: number) => Promise<void>,
+  check?: (run: number) => void,
+): Promise<{ readonly coldMs: number; readonly warmMs: readonly number[] }> {
+  const timesMs: number[] = [];
+  for (let run = 0; run <= RUNS; run++) {
+    await pause(PAUSE_MS);
+    const beganMs = performance.now();
+    await deliver(run);
+    timesMs.push(performance.now() - beganMs);
+    check?.(run);
+  }
+  return { coldMs: timesMs[0] as number, warmMs: timesMs.slice(1) };
+}
+
+export function reportChanges({ coldMs, warmMs }: Awaited<ReturnType<typeof timeRuns>>): boolean {
+  const isMet = report({ name: "last acknowledgement of the first change (s)", values: [coldMs / 1000], atMost: 1 });
+  report({ name: "last acknowledgement of later changes (s)", values: warmMs.map((ms) => ms / 1000) });
+  return isMet;
 }
 
 /** The goals for the control plane's time divided by the time of the raw fan-out. */
@@ -40,12 +65,12 @@ const ratiosMax = { change: 2, reconnect: 4 } as const;
 export async function reportAgainstFanOut(what: keyof typeof ratiosMax, delivery: Delivery): Promise<boolean> {
   const rawMs = await fanOutMs(delivery);
   report({ name: `raw gRPC fan-out to ${delivery.streams} streams (s)`, values: rawMs.map((ms) => ms / 1000) });
-  const ratio = delivery.lastMs / spreadOf(rawMs).median;
+  const ratio = spreadOf(delivery.timesMs).median / spreadOf(rawMs).median;
   return report({ name: `time of the ${what} ÷ raw gRPC fan-out`, values: [ratio], atMost: ratiosMax[what] });
 }
 
 /** Returns the time until the last acknowledgement, for each run after a warm-up. */
-async function fanOutMs({ streams, responseBytes }: Delivery): Promise<number[]> {
+async function fanOutMs({ streams, responseBytes }: Delivery): Promise<readonly number[]> {
   using proxies = new SimulatedProxies();
   const calls: ServerDuplexStream<Buffer, Buffer>[] = [];
   let missing = 0;
@@ -61,16 +86,13 @@ async function fanOutMs({ streams, responseBytes }: Delivery): Promise<number[]>
   await proxies.order({ streams, width: 16, hasListeners: false });
   await proxies.report("configured");
   const messages = responseBytes.map((bytes) => responseOf(TYPE, bytes));
-  const timesMs: number[] = [];
-  for (let run = 0; run <= RUNS; run++) {
+  const { warmMs } = await timeRuns(() => {
     missing = streams * messages.length;
-    const beganMs = performance.now();
     for (const call of calls) for (const message of messages) call.write(message);
-    await proxies.until("every message is acknowledged", 1, () => missing === 0);
-    timesMs.push(performance.now() - beganMs);
-  }
+    return proxies.until("every message is acknowledged", 1, () => missing === 0);
+  });
   server.forceShutdown();
-  return timesMs.slice(1);
+  return warmMs;
 }
 
 /** Returns a response that is padded to about this size. */

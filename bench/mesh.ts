@@ -14,7 +14,7 @@ import {
   resourcesOf,
   samples,
 } from "#integrations/envoy";
-import { reportAgainstFanOut } from "./mesh-fan-out.ts";
+import { reportAgainstFanOut, reportChanges, timeRuns } from "./mesh-fan-out.ts";
 import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";
 import { report } from "./ratio.ts";
 
@@ -42,29 +42,26 @@ async function oneChange(): Promise<boolean> {
   await world.proxies.report("configured");
   const memoryKib = ((memoryMib() - before) * 1024) / STREAMS;
 
-  const changed = moved(resources);
   const encodedBefore = world.encoder.encoded;
-  const beganMs = performance.now();
-  const next = encodeOne(world.encoder, set, changed);
-  for (let at = 0; at < STREAMS; at++) world.ads.set(`node-${at}`, next.set);
-  const setMs = performance.now() - beganMs;
-  const { kind, name, version } = next.resource;
-  const hasAccepted = (at: number): boolean => world.ads.acceptedVersion(`node-${at}`, kind, name) === version;
-  await world.proxies.until("every node has acknowledged it", STREAMS, hasAccepted);
-  const lastMs = performance.now() - beganMs;
+  const sent: EncodedResource[] = [];
+  const times = await timeRuns((run) => {
+    const next = encodeOne(world.encoder, set, moved(resources, 21_002 + run));
+    for (let at = 0; at < STREAMS; at++) world.ads.set(`node-${at}`, next.set);
+    sent.push(next.resource);
+    const { kind, name, version } = next.resource;
+    const hasAccepted = (at: number): boolean => world.ads.acceptedVersion(`node-${at}`, kind, name) === version;
+    return world.proxies.until("every node has acknowledged it", STREAMS, hasAccepted);
+  });
+  const encoded = (world.encoder.encoded - encodedBefore) / sent.length;
   const { bytes } = await world.proxies.report("changed");
+  const needed = STREAMS * neededBytes(sent[0] as EncodedResource);
 
   const met = [
-    report({ name: "resources encoded for one change", values: [world.encoder.encoded - encodedBefore], atMost: 1 }),
-    report({
-      name: "bytes sent ÷ bytes of the resource",
-      values: [bytes / (STREAMS * neededBytes(next.resource))],
-      atMost: 1.1,
-    }),
-    report({ name: "last acknowledgement (s)", values: [lastMs / 1000], atMost: 1 }),
-    await reportAgainstFanOut("change", { streams: STREAMS, responseBytes: [bytes / STREAMS], lastMs }),
+    report({ name: "resources encoded for one change", values: [encoded], atMost: 1 }),
+    report({ name: "bytes sent ÷ bytes of the resource", values: [bytes / needed], atMost: 1.1 }),
+    reportChanges(times),
+    await reportAgainstFanOut("change", { streams: STREAMS, responseBytes: [bytes / STREAMS], timesMs: times.warmMs }),
   ];
-  process.stdout.write(`until all is written: ${setMs.toFixed(0)} ms\n`);
   process.stdout.write(`memory per stream with ${SERVICES} services: ${memoryKib.toFixed(0)} KiB\n`);
   return met.every(Boolean);
 }
@@ -93,7 +90,7 @@ async function reconnects(): Promise<boolean> {
     `processor time of the control plane: ${ownSeconds} s, of all clients: ${(cpuMs / 1000).toFixed(1)} s\n`,
   );
   process.stdout.write(`memory per stream with ${UPSTREAMS_EACH} services: ${memoryKib.toFixed(0)} KiB\n`);
-  met.push(await reportAgainstFanOut("reconnect", { streams: RECONNECTING, responseBytes, lastMs }));
+  met.push(await reportAgainstFanOut("reconnect", { streams: RECONNECTING, responseBytes, timesMs: [lastMs] }));
   return met.every(Boolean);
 }
 
@@ -141,9 +138,9 @@ function resourcesFor(services: number): Resource[] {
 }
 
 /** Returns the endpoint resource of the first service after one of its instances has changed its port. */
-function moved(resources: readonly Resource[]): Resource {
+function moved(resources: readonly Resource[], port: number): Resource {
   const found = resources.find(({ kind }) => kind === "endpoint") as Resource;
-  return { ...found, json: JSON.parse(JSON.stringify(found.json).replace("21001", "21002")) as object };
+  return { ...found, json: JSON.parse(JSON.stringify(found.json).replace("21001", String(port))) as object };
 }
 
 function encodeOne(
