@@ -6,6 +6,7 @@ import type {
   Intention,
   ProxyDefinition,
   SidecarDefinition,
+  UpstreamOption,
 } from "#core/mesh";
 import type { MeshTopic } from "#core/model";
 import {
@@ -24,15 +25,19 @@ import {
   type MeshSnapshot,
   type TerminatedService,
   throughGateways,
+  type Upstream,
 } from "#integrations/envoy";
 import {
   type Called,
   chainKey,
   type Chains,
+  inboundOf,
+  type InboundPart,
   ingressListeners,
+  outboundOf,
   type ProxyFacts,
   settingsOf,
-  snapshotOf,
+  upstreamOf,
   withGatewayMode,
 } from "#mesh/source";
 import { ROOTS, type Roots } from "./leaves.ts";
@@ -63,6 +68,10 @@ export interface MeshReader {
   readonly region: string;
   read<T extends MeshTopic>(subject: SubjectName & { readonly topic: T }): Contents[T] | undefined;
   leaf(service: string): Certificate | undefined;
+  /** Returns the result of `nativeInbound`, which is built again only if something that it has read has changed. */
+  inbound(proxy: SidecarDefinition): InboundPart | undefined;
+  /** Returns the result of `nativeUpstream` in the same way. The proxies of one service share it. */
+  upstream(caller: string, option: UpstreamOption): Upstream | undefined;
 }
 
 /**
@@ -83,12 +92,26 @@ export function nativeSnapshot(proxy: ProxyDefinition, reader: MeshReader): Mesh
 }
 
 function sidecarSnapshot(proxy: SidecarDefinition, reader: MeshReader): MeshSnapshot | undefined {
-  const [roots, own] = [rootsOf(reader), serviceFacts(proxy.service, reader)];
+  const inbound = reader.inbound(proxy);
   const destinations = proxy.outboundPort === undefined ? [] : readOwn(reader, "destinations", proxy.service);
-  const chains = chainsOf([...(destinations ?? []).map(inRegion), ...proxy.upstreams], reader);
-  if (!roots || !own || !destinations || !chains) return undefined;
-  const facts = { ...own, roots, chains, destinations, defaultPolicy: undefined };
-  return { kind: "connect-proxy", ...snapshotOf(proxy, facts, { datacenter: reader.region, defaultAllow: false }) };
+  let isComplete = destinations !== undefined;
+  const outbound = outboundOf(proxy, destinations ?? [], (option) => {
+    const upstream = reader.upstream(proxy.service, option);
+    isComplete &&= upstream !== undefined;
+    return upstream;
+  });
+  return inbound && isComplete ? { kind: "connect-proxy", ...inbound, ...outbound } : undefined;
+}
+
+export function nativeInbound(proxy: SidecarDefinition, reader: MeshReader): InboundPart | undefined {
+  const [roots, own] = [rootsOf(reader), serviceFacts(proxy.service, reader)];
+  const place = { datacenter: reader.region, defaultAllow: false };
+  return roots && own && inboundOf(proxy, { ...own, roots, defaultPolicy: undefined }, place);
+}
+
+export function nativeUpstream(caller: string, option: UpstreamOption, reader: MeshReader): Upstream | undefined {
+  const [chains, serviceDefaults] = [chainsOf([option], reader), entryOf(reader, "service-defaults", caller)];
+  return chains && serviceDefaults !== undefined ? upstreamOf(option, { chains, serviceDefaults }) : undefined;
 }
 
 function ingressSnapshot(

@@ -11,4 +11,12 @@ export type { MeshSource, SourceObserver } from "./source.ts";
 export { exposedPathsOf, settingsOf, upstreamSettings } from "./settings.ts";
 export { allowedDestinations } from "./transparent.ts";
 export { type Called, chainKey, type Chains, withGatewayMode } from "./chains.ts";
-export { ingressListeners, type ProxyFacts, snapshotOf } from "./snapshot.ts";
+export {
+  inboundOf,
+  type InboundPart,
+  ingressListeners,
+  outboundOf,
+  type ProxyFacts,
+  snapshotOf,
+  upstreamOf,
+} from "./snapshot.ts";

@@ -21,12 +21,28 @@ export interface ProxyFacts {
   readonly destinations: readonly string[];
 }
 
+type InboundFacts = Omit<ProxyFacts, "chains" | "destinations">;
+type OutboundPart = Pick<ProxySnapshot, "upstreams" | "transparent">;
+/** The part of a sidecar's snapshot that does not depend on the services that it calls. */
+export type InboundPart = Omit<ProxySnapshot, keyof OutboundPart>;
+type FindUpstream = (option: UpstreamOption) => Upstream | undefined;
+
+interface Place {
+  readonly datacenter: string;
+  readonly defaultAllow: boolean;
+}
+
 /** Builds the snapshot of a sidecar. */
-export function snapshotOf(
+export function snapshotOf(proxy: SidecarDefinition, facts: ProxyFacts, place: Place): ProxySnapshot {
+  const outbound = outboundOf(proxy, facts.destinations, (option) => upstreamOf(option, facts));
+  return { ...inboundOf(proxy, facts, place), ...outbound };
+}
+
+export function inboundOf(
   proxy: SidecarDefinition,
-  facts: ProxyFacts,
-  { datacenter, defaultAllow }: { readonly datacenter: string; readonly defaultAllow: boolean },
-): ProxySnapshot {
+  facts: InboundFacts,
+  { datacenter, defaultAllow }: Place,
+): InboundPart {
   const { roots, leaf, intentions } = facts;
   const settings = settingsOf(
     facts.proxyDefaults?.["Config"] as Readonly<Record<string, unknown>> | undefined,
@@ -50,19 +66,30 @@ export function snapshotOf(
       exposedPaths: exposedOf(proxy, facts),
       ...settings,
     },
-    upstreams: proxy.upstreams.flatMap((upstream) => upstreamOf(upstream, facts) ?? []),
-    transparent: transparentOf(proxy, facts),
+  };
+}
+
+/** Upstreams that `find` does not know are left out. */
+export function outboundOf(
+  proxy: SidecarDefinition,
+  destinations: readonly string[],
+  find: FindUpstream,
+): OutboundPart {
+  return {
+    upstreams: proxy.upstreams.map(find).filter((upstream) => upstream !== undefined),
+    transparent: transparentOf(proxy, destinations, find),
   };
 }
 
 function transparentOf(
   { outboundPort: port, upstreams }: SidecarDefinition,
-  facts: ProxyFacts,
+  services: readonly string[],
+  find: FindUpstream,
 ): Transparent | undefined {
   if (port === undefined) return undefined;
-  const found = [...virtualAddresses(facts.destinations)].flatMap(([service, address]) => {
+  const found = [...virtualAddresses(services)].flatMap(([service, address]) => {
     const named = upstreams.find((each) => chainKey(each) === service);
-    const upstream = upstreamOf(named ?? { service, datacenter: undefined, bindAddress: address, bindPort: 0 }, facts);
+    const upstream = find(named ?? { service, datacenter: undefined, bindAddress: address, bindPort: 0 });
     return upstream ? [{ upstream, address, ofConsul: consulAddressOf(upstream) }] : [];
   });
   const destinations = found.map(({ upstream, address, ofConsul }): Transparent["destinations"][number] => {
@@ -83,13 +110,16 @@ function consulAddressOf({ id, instances }: Upstream): string | undefined {
  * Collects the exposed paths. If several settings name the same port, the registration wins over service-defaults, and
  * those win over proxy-defaults.
  */
-function exposedOf({ exposedPaths }: SidecarDefinition, { serviceDefaults, proxyDefaults }: ProxyFacts): ExposedPath[] {
+function exposedOf(
+  { exposedPaths }: SidecarDefinition,
+  { serviceDefaults, proxyDefaults }: InboundFacts,
+): ExposedPath[] {
   const entries = [serviceDefaults, proxyDefaults].flatMap((entry) => exposedPathsOf(entry?.["Expose"]));
   const byPort = new Map([...exposedPaths, ...entries].toReversed().map((each) => [each.listenerPort, each]));
   return [...byPort.values()].toReversed();
 }
 
-function upstreamOf(
+export function upstreamOf(
   option: UpstreamOption,
   { chains, serviceDefaults }: Pick<ProxyFacts, "chains" | "serviceDefaults">,
 ): Upstream | undefined {
