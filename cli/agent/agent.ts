@@ -3,6 +3,7 @@ import { diagnosisOf } from "#cli/diagnosis";
 import type { AgentProcess } from "./agent-process.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
+import { checkDevFolders, markDevFolders } from "./dev-folders.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
 import { Outages } from "#client/outages";
@@ -21,11 +22,15 @@ export async function startAgent(
   stop: (reason: Failure) => void,
 ): Promise<Result<Agent>> {
   const { logger } = own.log;
+  const checked = checkDevFolders(options);
+  if (!checked.ok) return checked;
   if (options.isDev) await reapDeadDevRuns(systemTimers, logger);
   const root = options.isDev && options.dataDir === "" ? devDirectory() : options.dataDir;
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
   const directory = openDataDirectory(root, { state, alloc });
   if (!directory.ok) return directory;
+  const marked = markDevFolders(options, directory.value);
+  if (!marked.ok) return marked;
   const outages = new Outages(systemClock, logger);
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, outages };
   const opened = await TelemetryPart.open(options, ports);
