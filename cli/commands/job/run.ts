@@ -11,7 +11,7 @@ import {
 } from "#core/model";
 import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint as printHint, uiHint, untilAnswered } from "#cli/shell";
 import { type CheckIndex, parseCheckToken } from "./check-index.ts";
 import { explainRetry } from "./failed-allocation.ts";
 import { followChange } from "./follow-change.ts";
@@ -100,7 +100,7 @@ async function register(context: Context, read: ReadJob, checkIndex: CheckIndex 
     answer.value,
   );
   await uiHint(context, "View this job", page, "\n");
-  return code === 0 && rolloutId === "" ? confirmRunning(context, completed) : code;
+  return code === 0 && rolloutId === "" ? confirmRunning(context, completed, answer.value.evalCreateIndex) : code;
 }
 
 /**
@@ -108,7 +108,7 @@ async function register(context: Context, read: ReadJob, checkIndex: CheckIndex 
  * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
  * Nomad expect exit code 0 here.
  */
-async function confirmRunning(context: Context, job: JobDraft): Promise<number> {
+async function confirmRunning(context: Context, job: JobDraft, evalIndex: number): Promise<number> {
   if (context.program === product.compatibleName) return 0;
   const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
   const allocs = await untilAnswered(context, () =>
@@ -119,6 +119,7 @@ async function confirmRunning(context: Context, job: JobDraft): Promise<number> 
   // A system job has one instance for each node that fits, which may be none.
   if (wanted.length === 0 && (job.type === "system" || job.type === "sysbatch"))
     return explainNowhere(context, id, namespace);
+  if (job.type === "batch" || job.type === "sysbatch") hintAtFinished(context, wanted, evalIndex);
   // Registering a job again without a change leaves its failed allocations as they are.
   const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
   if (failed.length === 0)
@@ -127,6 +128,17 @@ async function confirmRunning(context: Context, job: JobDraft): Promise<number> 
   const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Says so if all the work was done before this command. Its output would otherwise look like that of a new run. */
+function hintAtFinished(context: Context, allocs: readonly AllocListStub[], evalIndex: number): void {
+  const isFinished = (alloc: AllocListStub): boolean =>
+    alloc.clientStatus === "complete" && alloc.createIndex < evalIndex;
+  if (allocs.length > 0 && allocs.every(isFinished))
+    printHint(
+      context,
+      "nothing was started, because the job has already completed; change it to run it again, for example with a new value in its `meta` block",
+    );
 }
 
 /** Reports an error if a task is between two attempts. Older versions do not count, since they are being replaced. */

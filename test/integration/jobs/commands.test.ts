@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { AgentProcess, checkout, drover } from "#test/support";
+import { AgentProcess, checkout, drover, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-commands-"));
 let agent: AgentProcess;
@@ -242,4 +242,14 @@ test("job stop needs a confirmation for a job of which only the beginning was na
     out: expect.stringContaining('No job has the id "shop", and "shop-db" was not stopped') as string,
   });
   expect(await cli(agent.address, "job", "stop", "-purge", "-detach", "-yes", "shop")).toMatchObject({ code: 0 });
+});
+
+test("running a completed batch job again says that nothing was started", async () => {
+  writeFileSync(join(folder, "once.hcl"), job({ id: "once" }));
+  const hint = "hint: nothing was started, because the job has already completed";
+  const first = await cli(agent.address, "job", "run", "once.hcl");
+  expect([first.code, first.out]).toEqual([0, expect.not.stringContaining(hint)]);
+  await until("it has ended", async () => (await agent.call<{ Status: string }>("/v1/job/once")).Status === "dead");
+  const second = await cli(agent.address, "job", "run", "once.hcl");
+  expect([second.code, second.out]).toEqual([0, expect.stringContaining(hint)]);
 });
