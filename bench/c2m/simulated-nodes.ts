@@ -80,7 +80,14 @@ function nodeOf(number: number, id: string): Node {
     schedulingEligibility: "eligible",
     attributes: { "kernel.name": "linux" },
     drivers: {
-      raw_exec: { attributes: null, detected: true, healthy: true, healthDescription: "Healthy", updateTimeMs: 0 },
+      raw_exec: {
+        attributes: null,
+        detected: true,
+        healthy: true,
+        healthDescription: "Healthy",
+        updateTimeMs: 0,
+        taskSchema: "",
+      },
     },
     nodeResources: empty(NodeResources, {
       cpu: { cpuShares: NODE_CPU_MHZ, totalCpuCores: 4, reservableCpuCores: null },

@@ -34,6 +34,8 @@ const driverInfoFields = {
   healthy: bool(3),
   healthDescription: text(4),
   updateTimeMs: timeMs(5),
+  /** The schema of a task's `config` block, if the driver is a plugin. Servers check jobs against it. */
+  taskSchema: text(230, { omitEmpty: true }),
 };
 export interface DriverInfo extends InferFields<typeof driverInfoFields> {}
 export interface DriverInfoDraft extends DraftFields<typeof driverInfoFields> {}

@@ -5,7 +5,14 @@ import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#tes
 
 test.each([0, 1])("an unhealthy driver on node %i does not rule out an otherwise identical node", (broken) => {
   const drivers = {
-    raw_exec: { attributes: null, detected: true, healthy: false, healthDescription: "", updateTimeMs: 0 },
+    raw_exec: {
+      attributes: null,
+      detected: true,
+      healthy: false,
+      healthDescription: "",
+      updateTimeMs: 0,
+      taskSchema: "",
+    },
   };
   const nodes = [0, 1].map((number) => sampleNode(number, number === broken ? { drivers } : {}));
   const { placed } = regionBook(nodes, [sampleJob({ taskGroups: [sampleGroup({ count: 2 })] })]).decide();

@@ -192,7 +192,14 @@ export function startedTaskDetails(timeMs: number): Uint8Array {
 }
 
 function nodeOf(number: number, { datacenters = 1, cpuMhz = 4000, memoryMib = 8192 }: NodeBehavior): Node {
-  const healthy = { attributes: null, detected: true, healthy: true, healthDescription: "", updateTimeMs: 0 };
+  const healthy = {
+    attributes: null,
+    detected: true,
+    healthy: true,
+    healthDescription: "",
+    updateTimeMs: 0,
+    taskSchema: "",
+  };
   return empty(Node, {
     id: uuidFrom(realRandom),
     secretId: new Secret(uuidFrom(realRandom)),

@@ -53,7 +53,14 @@ export function sampleNode(number: number, known: Partial<Node> = {}): Node {
     nodePool: "default",
     attributes: { "kernel.name": "linux" },
     drivers: {
-      raw_exec: { attributes: null, detected: true, healthy: true, healthDescription: "Healthy", updateTimeMs: 0 },
+      raw_exec: {
+        attributes: null,
+        detected: true,
+        healthy: true,
+        healthDescription: "Healthy",
+        updateTimeMs: 0,
+        taskSchema: "",
+      },
     },
     status: "ready",
     schedulingEligibility: "eligible",

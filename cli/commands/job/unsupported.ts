@@ -29,19 +29,43 @@ export async function explainUnsupported(
 ): Promise<string> {
   // Scripts written for Nomad expect such jobs to be accepted. They get a warning from the server instead.
   if (context.program === product.compatibleName) return "";
-  const missing = (await confirmedMissing(context, read, known)).map((each) => diagnosticOf(each, read));
-  return [...wrongSettings(read), ...missing].map((diagnostic) => renderDiagnostic(diagnostic)).join("\n");
+  const problems = [...wrongSettings(read), ...(await confirmedProblems(context, read, known))];
+  return problems.map((diagnostic) => renderDiagnostic(diagnostic)).join("\n");
 }
 
-async function confirmedMissing(
+async function confirmedProblems(
   context: Context,
   read: ReadJob,
   known: Result<JobValidateResponse> | undefined,
-): Promise<Missing[]> {
+): Promise<Diagnostic[]> {
   const missing = missingFeatures(read.job, () => false).filter(({ effect }) => effect === "fails");
   if (missing.length === 0) return [];
   const answer = known ?? (await validateOnServer(context, read));
-  return answer.ok ? missing.filter(({ field }) => answer.value.warnings.includes(`${field}: `)) : missing;
+  if (!answer.ok) return missing.map((each) => diagnosticOf(each, read));
+  const warnings = new Map(
+    [...answer.value.warnings.matchAll(/^\* (Job\.[^\n]*?): (.*)$/gm)].map(([, field = "", text = ""]) => [
+      field,
+      text,
+    ]),
+  );
+  const confirmed = missing.filter(({ field }) => warnings.has(field));
+  return [
+    ...wrongPluginSettings(read, warnings),
+    ...confirmed.map((each) => diagnosticOf(each, read, warnings.get(each.field))),
+  ];
+}
+
+/** Finds the places of the settings that the server has checked against the schemas of plugins. */
+function wrongPluginSettings({ job, placeOf }: ReadJob, warnings: ReadonlyMap<string, string>): Diagnostic[] {
+  return [...warnings].flatMap(([field, text]) => {
+    const [, groupAt, taskAt, key = ""] = /^Job\.TaskGroups\[(\d+)\]\.Tasks\[(\d+)\]\.Config(\..*)?$/.exec(field) ?? [];
+    const group = job.taskGroups?.[Number(groupAt)];
+    const task = group?.tasks?.[Number(taskAt)];
+    if (task === undefined) return [];
+    const place = placeOf?.({ group: group?.name ?? "", task: task.name, block: `config${key}` });
+    const summary = key === "" ? "Missing required argument" : "Unsupported argument";
+    return [{ severity: "error", summary, detail: place ? text : `${field}: ${text}`, ...place } as const];
+  });
 }
 
 /**
@@ -76,12 +100,13 @@ export function warnOfIgnored({ program, io }: Context, { job, placeOf }: ReadJo
     );
 }
 
-function diagnosticOf(missing: Missing, { placeOf }: ReadJob): Diagnostic {
+/** `warning` is the server's text about the same feature, which may suggest the driver of a plugin. */
+function diagnosticOf(missing: Missing, { placeOf }: ReadJob, warning = ""): Diagnostic {
   const text = `${explainMissing(missing)}.`;
   const place = placeOf?.(missing);
   const problem = { severity: "error", detail: place ? text : `${missing.field}: ${text}`, ...place } as const;
   if (missing.driver === undefined) return { ...problem, summary: "Not supported yet" };
-  const suggestion = nearest(missing.driver, builtInDrivers);
+  const suggestion = /; did you mean "([^"]+)"\?$/.exec(warning)?.[1] ?? nearest(missing.driver, builtInDrivers);
   const hint = { expected: builtInDrivers, ...(suggestion !== undefined && { suggestion }) };
   return { ...problem, summary: "Driver not available", ...hint };
 }

@@ -15,10 +15,12 @@ export interface DriverWatch {
 }
 
 export async function examineDriver(driver: Driver, nowMs: number): Promise<DriverInfo> {
-  const { description, ...found } = await driver
-    .fingerprint()
-    .catch((cause: unknown) => undetected(failureOf(cause).message));
-  return { ...found, healthDescription: description, updateTimeMs: nowMs };
+  const {
+    description,
+    taskSchema = "",
+    ...found
+  } = await driver.fingerprint().catch((cause: unknown) => undetected(failureOf(cause).message));
+  return { ...found, healthDescription: description, updateTimeMs: nowMs, taskSchema };
 }
 
 /**

@@ -57,12 +57,12 @@ export function nodeStub(node: Node, options: { readonly resources: boolean; rea
       "schedulingEligibility",
       "status",
       "statusDescription",
-      "drivers",
       "hostVolumes",
       "lastDrain",
       "createIndex",
       "modifyIndex",
     ),
+    drivers: withoutSchemas(node.drivers),
     address: node.httpAddr.replace(/:\d+$/, ""),
     version: attributes?.["nomad.version"] ?? "",
     drain: node.drainStrategy !== null,
@@ -70,6 +70,13 @@ export function nodeStub(node: Node, options: { readonly resources: boolean; rea
     nodeResources: options.resources ? node.nodeResources : null,
     reservedResources: options.resources ? node.reservedResources : null,
   });
+}
+
+/** The schemas of plugins would make up most of a list of nodes. */
+function withoutSchemas(drivers: Node["drivers"]): Node["drivers"] {
+  const entries = Object.entries(drivers ?? {});
+  if (entries.every(([, { taskSchema }]) => taskSchema === "")) return drivers;
+  return Object.fromEntries(entries.map(([name, info]) => [name, { ...info, taskSchema: "" }]));
 }
 
 export function namespaceAt(slot: number, { allocations }: Store): string {

@@ -13,6 +13,7 @@ import {
 import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
+import { driverSuggestion, type NodeDrivers, pluginConfigWarnings } from "./plugin-drivers.ts";
 
 const readDraft = jsonReader(Job, "draft");
 
@@ -49,8 +50,8 @@ export interface KnownNames {
   readonly namespace: (name: string) => Namespace | undefined;
   readonly hasNodePool: (name: string) => boolean;
   readonly allowsOversubscription: (nodePool: string) => boolean;
-  /** Whether any node has the driver. Called only for drivers that this version of Drover does not include. */
-  readonly hasDriver: (name: string) => boolean;
+  /** Called only for jobs with drivers that this version of Drover does not include. */
+  readonly drivers: () => NodeDrivers;
 }
 
 const BUILT_IN_POOLS = new Set(["default", "all"]);
@@ -99,6 +100,7 @@ export function check(
       ...checked.warnings,
       ...multiregionWarnings(draft.value),
       ...unsupported(draft.value, known),
+      ...pluginConfigWarnings(draft.value, known.drivers),
       ...vaultWarnings(checked.job, context),
       ...(limits?.autoscaler ? policyWarnings(checked.job, limits.autoscaler) : []),
     ],
@@ -109,10 +111,13 @@ export function check(
  * Returns a warning for every unsupported feature that the job uses. These are not errors, because nodes or releases
  * that support the feature may be added later.
  */
-function unsupported(job: JobDraft, { hasDriver }: KnownNames): string[] {
-  return missingFeatures(job, hasDriver)
+function unsupported(job: JobDraft, { drivers }: KnownNames): string[] {
+  return missingFeatures(job, (name) => drivers().has(name))
     .filter(({ effect }) => effect === "fails")
-    .map((missing) => `${missing.field}: ${explainMissing(missing)}`);
+    .map((missing) => {
+      const suggestion = missing.driver === undefined ? "" : driverSuggestion(missing.driver, drivers());
+      return `${missing.field}: ${explainMissing(missing)}${suggestion}`;
+    });
 }
 
 /**

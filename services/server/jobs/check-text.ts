@@ -4,6 +4,7 @@ import { Job, type Namespace } from "#core/model";
 import { any, struct } from "#core/schema";
 import { decodeJson, encodeBinary, parseJson } from "#core/wire";
 import { type AdmissionContext, check } from "./admission.ts";
+import type { NodeDrivers } from "./plugin-drivers.ts";
 
 /** The maximum size of a log entry. */
 const ENTRY_BYTES_MAX = 1024 * 1024;
@@ -18,8 +19,7 @@ export interface CheckRequest {
   readonly nodePools: readonly string[];
   /** The node pools whose jobs may use `memory_max`. */
   readonly oversubscribedPools: readonly string[];
-  /** The drivers that at least one node has. */
-  readonly drivers: readonly string[];
+  readonly drivers: NodeDrivers;
   /** Whether the caller needs the job itself, in binary form, and not only its problems. */
   readonly wantsJob: boolean;
 }
@@ -40,7 +40,7 @@ export function checkText(request: CheckRequest, newId: () => string): Result<Ch
     namespace: (name) => namespaces.find((each) => each.name === name),
     hasNodePool: (name) => nodePools.includes(name),
     allowsOversubscription: (pool) => oversubscribedPools.includes(pool),
-    hasDriver: (name) => drivers.includes(name),
+    drivers: () => drivers,
   });
   if (!checked.ok) return checked;
   const { errors, errorText, warnings, job, hint } = checked.value;

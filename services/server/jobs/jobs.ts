@@ -15,7 +15,6 @@ import {
   newEvaluation,
 } from "#core/model";
 import { allowsOversubscription } from "#core/scheduler";
-import type { Store } from "#core/store";
 import { decodeBinary } from "#core/wire";
 import {
   type Admission,
@@ -36,6 +35,7 @@ import { refuseForbidden } from "./namespace-rules.ts";
 import type { ParseOutcome } from "./parse-text.ts";
 import type { JobParser } from "./parser.ts";
 import { planJob } from "./plan.ts";
+import { driversOf, type NodeDrivers } from "./plugin-drivers.ts";
 import { type AdmissionPolicies, refusalOf, type Submitter } from "./policies.ts";
 import { humanBytes, refuseKindChange, refuseOverQuota, refuseSystemScaling } from "./refusals.ts";
 import { type Registered, scale, type Scaling } from "./scale.ts";
@@ -181,14 +181,14 @@ export class Jobs {
 
   #known(): KnownNames {
     const { store, random } = this.#ports;
-    let drivers: ReadonlySet<string> | undefined;
+    let drivers: NodeDrivers | undefined;
     return {
       newId: () => uuidFrom(random),
       namespace: (name) => store().namespaces.get(name),
       hasNodePool: (name) => store().nodePools.get(name) !== undefined,
       allowsOversubscription: (pool) => allowsOversubscription(store(), pool),
       // Finding the drivers scans all nodes, so it is done on demand and only once.
-      hasDriver: (name) => (drivers ??= driversOf(store())).has(name),
+      drivers: () => (drivers ??= driversOf(store())),
     };
   }
 
@@ -201,13 +201,13 @@ export class Jobs {
     const namespaces = [...store().namespaces.values()];
     const nodePools = [...store().nodePools.values()].map(({ name }) => name);
     const oversubscribedPools = nodePools.filter((pool) => allowsOversubscription(store(), pool));
-    const drivers = [...driversOf(store())];
+    const drivers = driversOf(store());
     return checker.check({ body, context, namespaces, nodePools, oversubscribedPools, drivers, wantsJob });
   }
 
   /**
-   * Returns the problems of a job. The configuration of drivers is not checked here; each driver does that when a task
-   * starts. Nomad sets `driverConfigValidated` to true in every answer, so this does too.
+   * Returns the problems of a job. The settings of built-in drivers are not checked here, and those of plugins only
+   * cause warnings. Nomad sets `driverConfigValidated` to true in every answer, so this does too.
    */
   async validate(
     job: unknown,
@@ -485,12 +485,4 @@ export class Jobs {
 
 function withWarnings<T>(result: Result<T>, warnings: readonly string[]): Result<T & Pick<Registered, "warnings">> {
   return result.ok ? ok({ ...result.value, warnings }) : result;
-}
-
-/** The drivers that at least one node has detected. */
-function driversOf(store: Store): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const { drivers } of store.nodes.values())
-    for (const [name, { detected }] of Object.entries(drivers ?? {})) if (detected) names.add(name);
-  return names;
 }

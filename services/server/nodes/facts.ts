@@ -8,12 +8,16 @@ export function isDifferent(known: Node, next: Node): boolean {
 function describe(node: Node): string {
   const { name, datacenter, nodeClass, nodePool, attributes, meta, hostVolumes, httpAddr } = node;
   const { nodeResources, reservedResources, links } = node;
-  const drivers = driverFacts(node, ({ detected, healthy, healthDescription, attributes: attributesOfDriver }) => [
-    detected,
-    healthy,
-    healthDescription,
-    attributesOfDriver,
-  ]);
+  const drivers = driverFacts(
+    node,
+    ({ detected, healthy, healthDescription, attributes: attributesOfDriver, taskSchema }) => [
+      detected,
+      healthy,
+      healthDescription,
+      attributesOfDriver,
+      taskSchema,
+    ],
+  );
   const identity = [name, datacenter, nodeClass, nodePool, attributes, meta, drivers, hostVolumes, httpAddr];
   return JSON.stringify([...identity, nodeResources, reservedResources, links, node.gcVolumesOnNodeGc]);
 }

@@ -6,7 +6,14 @@ import { type AllocationBatch, type AllocationUpdate, RpcLink } from "#client/li
 import { MemoryLogger, realRandom, realTimers } from "#test/clients";
 
 const HEARTBEAT_MS = 1000;
-const detected = { attributes: null, detected: true, healthy: true, healthDescription: "Healthy", updateTimeMs: 0 };
+const detected = {
+  attributes: null,
+  detected: true,
+  healthy: true,
+  healthDescription: "Healthy",
+  updateTimeMs: 0,
+  taskSchema: "",
+};
 const missing = { ...detected, detected: false, healthy: false, healthDescription: "" };
 
 /** Describes the node that the recorded cases used. Its driver `mock_driver` only reports that tasks are running. */

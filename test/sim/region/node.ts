@@ -180,7 +180,16 @@ function describeNode({ name, ip, random }: Host, disk: string): Node {
     datacenter: "dc1",
     nodePool: "default",
     meta: { disk },
-    drivers: { raw_exec: { attributes: null, detected: true, healthy: true, healthDescription: "", updateTimeMs: 0 } },
+    drivers: {
+      raw_exec: {
+        attributes: null,
+        detected: true,
+        healthy: true,
+        healthDescription: "",
+        updateTimeMs: 0,
+        taskSchema: "",
+      },
+    },
     status: "initializing",
     schedulingEligibility: "eligible",
     reservedResources: empty(NodeReservedResources),

@@ -31,7 +31,14 @@ const atOnce = empty(ReschedulePolicy, { unlimited: true, delayNs: 0, delayFunct
 const hostNetwork = empty(NetworkResource, { mode: "host", device: "lo", ip: "127.0.0.1" });
 
 export function nodeRow(node: ModelNode): Node {
-  const driver = { attributes: null, detected: true, healthy: node.hasDriver, healthDescription: "", updateTimeMs: 0 };
+  const driver = {
+    attributes: null,
+    detected: true,
+    healthy: node.hasDriver,
+    healthDescription: "",
+    updateTimeMs: 0,
+    taskSchema: "",
+  };
   return sampleNode(node.number, {
     name: node.name,
     datacenter: node.datacenter,

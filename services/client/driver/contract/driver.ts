@@ -26,6 +26,8 @@ export interface DriverFingerprint {
   /** The description in the node's status: the reason why the driver was not detected, or `Healthy`. */
   readonly description: string;
   readonly attributes: Readonly<Record<string, string>>;
+  /** The schema of a task's `config` block, if the servers do not know the driver. */
+  readonly taskSchema?: string;
 }
 
 /** The resources that a run uses now. */
@@ -52,6 +54,8 @@ export interface ExecRequest {
   readonly command: readonly string[];
   /** Variables in addition to those of the task. */
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Marks a script, which gets no input and is given up after this time. */
+  readonly scriptTimeoutMs?: number;
   readonly terminal: { readonly rows: number; readonly columns: number } | undefined;
 }
 
@@ -63,7 +67,7 @@ export type ExecSession = Omit<ProcessSession, "pid">;
  * elsewhere. Both methods are idempotent.
  */
 export interface NetworkOwner {
-  /** Returns `/proc/PID/ns/net` of a namespace that has only a loopback interface. It outlives the agent. */
+  /** Returns the path of a namespace that has only a loopback interface. It outlives the agent. */
   create(allocId: string, hostname: string, signal: AbortSignal): Promise<Result<{ readonly namespacePath: string }>>;
   remove(allocId: string): Promise<Result<void>>;
 }
@@ -77,7 +81,7 @@ export interface TaskAddress {
 export interface Driver {
   readonly name: string;
   readonly capabilities: DriverCapabilities;
-  readonly groupNetwork?: NetworkOwner;
+  readonly groupNetwork?: NetworkOwner | undefined;
   /** The signal that is sent if the job names no kill signal. */
   readonly defaultKillSignal: string;
   /**
@@ -93,6 +97,8 @@ export interface Driver {
   /** Takes over a run that an earlier agent started. Fails with `not_found` if its process is unknown. */
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
   signal(runId: string, signal: string): Promise<Result<void>>;
+  /** Begins to end a run, which may take `timeoutMs`. A driver without this is told to send the signal. */
+  stop?(runId: string, signal: string, timeoutMs: number): Promise<Result<void>>;
   /** Forgets a run whose end has been recorded on disk. */
   release(runId: string): Promise<void>;
   /** Waits for releases that are under way, because no later agent will finish them. */
