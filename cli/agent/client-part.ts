@@ -23,6 +23,7 @@ const DEFAULT_MAX_KILL_TIMEOUT_MS = 30_000;
 const DEV_KILL_TIMEOUT_MS = 3000;
 const MESH_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 const LEAVE_DEADLINE_MS = 5000;
+const PLUGIN_PORTS = { min: 14_000, max: 14_512 };
 
 export async function openClient(
   options: AgentOptions,
@@ -144,6 +145,11 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),
+    externalPlugins: {
+      directory: resolve(settings.plugin_dir || join(directory.root, "plugins")),
+      blocks: new Map(Object.entries(settings.plugin ?? {})),
+      ports: { min: client.client_min_port ?? PLUGIN_PORTS.min, max: client.client_max_port ?? PLUGIN_PORTS.max },
+    },
     artifact: artifactSettings(client, isDev),
     template: templateSettings(client),
     chrootEnv: client.chroot_env,

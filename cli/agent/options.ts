@@ -26,6 +26,7 @@ export interface AgentFlags {
   readonly datacenter?: string | undefined;
   readonly nodeName?: string | undefined;
   readonly dataDir?: string | undefined;
+  readonly pluginDir?: string | undefined;
   readonly logLevel?: string | undefined;
   readonly logJson?: boolean | undefined;
   readonly httpPort?: number | undefined;
@@ -167,6 +168,7 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
     client,
     server,
     ...(flags.aclEnabled !== undefined && { acl: { ...files.acl, enabled: flags.aclEnabled } }),
+    ...(flags.pluginDir !== undefined && { plugin_dir: flags.pluginDir }),
     ...(flags.region !== undefined && { region: flags.region }),
     ...(flags.datacenter !== undefined && { datacenter: flags.datacenter }),
     ...(flags.nodeName !== undefined && { name: flags.nodeName }),

@@ -1,4 +1,3 @@
-import { nearest } from "#core/base";
 import type { SetKey } from "./read.ts";
 
 /** Lists the keys that have an effect in this version. The agent warns about all others when it starts. */
@@ -140,15 +139,12 @@ const actedOn = new Set([
   "tls.rpc",
   "tls.verify_https_client",
   "tls.verify_server_hostname",
-  'plugin "docker"',
-  'plugin "podman"',
-  'plugin "nomad-driver-podman"',
-  'plugin "raw_exec"',
+  "plugin",
+  "plugin.args",
   "plugin.config",
-  'plugin "exec"',
-  'plugin "java"',
-  'plugin "qemu"',
-  'plugin "envoy"',
+  "plugin_dir",
+  "client.client_min_port",
+  "client.client_max_port",
   "client.chroot_env",
   "client.cgroup_parent",
   "client.enabled",
@@ -320,22 +316,5 @@ export function inertKeys(keys: readonly SetKey[]): string[] {
   // An entry of `actedOn` without a label, such as `keyring`, covers all blocks of that type, whatever their labels.
   const inert = keys.filter(({ path }) => !actedOn.has(path) && !actedOn.has(path.replace(/ ".*/, "")));
   const seen = new Map(inert.map((key) => [key.path, key]));
-  return [...seen.values()].map(
-    ({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version${pluginSuggestion(path)}`,
-  );
-}
-
-function pluginSuggestion(path: string): string {
-  const name = pluginIn(path);
-  const meant =
-    name &&
-    nearest(
-      name,
-      [...actedOn].flatMap((known) => pluginIn(known) ?? []),
-    );
-  return meant ? `; did you mean "${meant}"?` : "";
-}
-
-function pluginIn(path: string): string | undefined {
-  return /^plugin "(.*)"$/.exec(path)?.[1];
+  return [...seen.values()].map(({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version`);
 }

@@ -74,11 +74,10 @@ test("a known key without an effect is reported with its line", () => {
   expect(inertKeys(file.keys)).toEqual(["agent.hcl:3: telemetry.circonus_api_app has no effect in this version"]);
 });
 
-test("the plugin block of a driver that Drover does not have is reported", () => {
-  const { keys } = read(
-    'plugin "raw_exec" {\n  config { enabled = true }\n}\nplugin "lxc" {\n  config { gc = true }\n}\n',
-  );
-  expect(inertKeys(keys)).toEqual(['agent.hcl:4: plugin "lxc" has no effect in this version']);
+test("the config of a plugin keeps repeated blocks apart", () => {
+  const text = 'plugin "usb" {\n config {\n a = 1\n allow { id = 1 }\n allow { id = 2 }\n gc { on = true }\n }\n}\n';
+  const config = { a: 1, allow: [{ id: 1 }, { id: 2 }], gc: { on: true } };
+  expect(read(text).tree).toEqual({ plugin: { usb: { config } } });
 });
 
 test("sizes may have a unit", () => {
@@ -95,11 +94,5 @@ test.each(["options =", "options"])("fingerprinter lists in `%s { … }` are rep
   const { keys } = read(`client {\n  ${start} {\n "fingerprint.denylist" = "cpu"\n "driver.denylist" = "java"\n}\n}\n`);
   expect(inertKeys(keys)).toEqual([
     'agent.hcl:2: client.options["fingerprint.denylist"] has no effect in this version',
-  ]);
-});
-
-test("a misspelt plugin is reported with the name that was probably meant", () => {
-  expect(inertKeys(read('plugin "raw-exec" {}\n').keys)).toEqual([
-    'agent.hcl:1: plugin "raw-exec" has no effect in this version; did you mean "raw_exec"?',
   ]);
 });

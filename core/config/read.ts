@@ -20,6 +20,7 @@ import { parseBytes, parseCoreList, parseDuration } from "#core/values";
 import type { Key, Keys, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
 import { mergeLabelled } from "./merge.ts";
+import { pluginConfig } from "./plugin-config.ts";
 
 /** A key that was set, and where. The agent needs the location to warn about keys without an effect. */
 export interface SetKey {
@@ -90,10 +91,10 @@ class Reader {
         ...(tree[block.type] as Tree | undefined),
         [label]: this.block(block.body, key.keys, `${path}.`),
       };
-    } else tree[block.type] = this.#free(block.body);
+    } else tree[block.type] = path === "plugin.config" ? pluginConfig(block.body) : this.#free(block.body);
   }
 
-  /** Reads a body with keys that Drover does not know, such as the configuration of a plugin. */
+  /** Reads a body with keys that Drover does not know. */
   #free(body: Body): Tree {
     const attributes = [...attributesOf(body, this.#context).values()];
     return Object.fromEntries(attributes.map((attribute) => [attribute.name, this.#value(attribute)]));

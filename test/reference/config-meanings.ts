@@ -25,6 +25,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     datacenter: usually("dc1", "The datacenter of the agent, which jobs can ask for."),
     name: ["The name of the agent.", "the host name"],
     data_dir: ["The absolute path of the folder with all data of the agent.", "required without `-dev`"],
+    plugin_dir: ["The folder with [driver and device plugins](../../plugins.md).", "`DATA_DIR/plugins`"],
     log_level: usually("info", "The least important messages to log: `trace`, `debug`, `info`, `warn` or `error`."),
     log_json: usually(false, "Writes each message of the log as JSON."),
     log_file: "A file to which the log is [written too](../../diagnosis.md).",
@@ -77,6 +78,8 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
       "`DATA_DIR/host_volumes`",
     ],
     host_volume_plugin_dir: ["The folder with the plugins for host volumes.", "`DATA_DIR/host_volume_plugins`"],
+    client_min_port: usually(14_000, "The lowest port on which plugins may listen for their own helper programs."),
+    client_max_port: usually(14_512, "The highest such port."),
     servers: "The RPC addresses of the servers. The port is 4647 unless an address has one.",
     node_class: "A name for the kind of this node, which constraints can use.",
     node_pool: usually("default", "The [node pool](../nodes.md) of this node."),
@@ -361,8 +364,9 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     min_quorum: usually(0, "Failed servers are not removed if fewer voters than this would remain."),
   },
   plugin: {
-    "": "Configures a [task driver](../../drivers.md). The label of the block is the name of the driver.",
-    config: "The settings of the driver.",
+    "": "Configures a [task driver](../../drivers.md). The label of the block is the name of a built-in driver, or the file name of a [plugin](../../plugins.md).",
+    args: "The arguments with which a plugin is started.",
+    config: "The settings of the driver or plugin.",
   },
   limits: {
     "": "Limits what a single address may use. 0 means that there is no limit.",

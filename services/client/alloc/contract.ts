@@ -15,6 +15,7 @@ import type { DescribedStatus } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { AgentConsul } from "#client/consul";
+import type { NodeDevices } from "#client/device";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
 import type { NodeVault } from "#client/vault";
@@ -44,6 +45,7 @@ export interface AllocEnvironment {
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The drivers that may start tasks. */
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
+  readonly devices: NodeDevices;
   /** Runs the health checks of services. */
   readonly prober: Prober;
   readonly consul: AgentConsul;

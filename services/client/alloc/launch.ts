@@ -93,6 +93,7 @@ export function launchRequest(
     groupName: of.group.name,
     jobId: of.job.id,
     jobName: of.job.name,
+    parentJobId: of.job.parentId,
     namespace: of.allocation.namespace,
     taskDirectory: places.root,
     allocDirectory: alloc.shared,

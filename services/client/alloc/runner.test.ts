@@ -8,6 +8,7 @@ import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import { defaultArtifactSettings, Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
+import { NodeDevices } from "#client/device";
 import type { Driver } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
 import { Disks } from "#client/migration";
@@ -40,6 +41,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
       logger: quiet,
       outages: new Outages(time, quiet),
     }),
+    devices: new NodeDevices([]),
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
     prober: new Prober(time),

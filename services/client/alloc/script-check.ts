@@ -42,11 +42,13 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
   }
 }
 
-async function runScript({ script }: WatchedCheck, host: ScriptHost, signal: AbortSignal): Promise<ScriptResult> {
+async function runScript(check: WatchedCheck, host: ScriptHost, signal: AbortSignal): Promise<ScriptResult> {
+  const { script, timeoutMs: scriptTimeoutMs } = check;
   const live = host.liveTasks().find(({ task }) => task === script?.task);
   if (!live || !script) return critical("the task of the script is not running");
   if (!live.driver.exec) return critical(`the driver "${live.driver.name}" cannot run commands`);
-  const session = await live.driver.exec(live.runId, { command: script.command, terminal: undefined }, signal);
+  const request = { command: script.command, terminal: undefined, scriptTimeoutMs };
+  const session = await live.driver.exec(live.runId, request, signal);
   if (!session.ok) return critical(session.failure.message);
   const { stdin, stdout, stderr, exited } = session.value;
   let output = "";

@@ -4,6 +4,7 @@ import { type EventDraft, events, type Exit, type TaskEffect, type TaskInput, ty
 import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
 import { allocPlaces, taskPlaces } from "#client/task";
 import type { TaskTemplates } from "#client/template";
+import { absentDriver } from "./absent-driver.ts";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
 import { combined, type HookRunner } from "./hooks/hook-runner.ts";
@@ -65,9 +66,8 @@ export class TaskRunner implements TaskControl {
   }
 
   get driver(): Driver {
-    const driver = this.#host.environment.drivers.get(this.#inJob().task.driver);
-    assert(driver, () => `task ${this.name} got past its validation without a driver`);
-    return driver;
+    const { driver } = this.#inJob().task;
+    return this.#host.environment.drivers.get(driver) ?? absentDriver(driver);
   }
 
   /** Whether an earlier agent started the task, and it is not known yet whether it still runs. */
@@ -256,10 +256,12 @@ export class TaskRunner implements TaskControl {
     }
   }
 
-  /** Sends a signal. SIGKILL is repeated until it is delivered, because nothing else would end the task. */
+  /** Tells the task to end. SIGKILL is repeated until it is delivered, because nothing else would end the task. */
   async #signal(run: number, signal: string, isRepeated = false): Promise<void> {
     const { logger, timers } = this.#host;
-    const sent = await this.driver.signal(this.runId(run), signal);
+    const { driver } = this;
+    const timeoutMs = signal === "SIGKILL" ? 0 : this.#machine.spec.killTimeoutNs / 1e6;
+    const sent = await (driver.stop?.(this.runId(run), signal, timeoutMs) ?? driver.signal(this.runId(run), signal));
     if (sent.ok || sent.failure.code === "not_found") return;
     if (!isRepeated)
       logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);

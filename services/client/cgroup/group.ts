@@ -1,6 +1,7 @@
-import { existsSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { err, failureOf, ok, type Result } from "#core/base";
 import { controlFolder, hierarchies, readControl, subfolders, trackingCgroup } from "./hierarchies.ts";
 
 /** The time limit for removing a group. A process that is stuck on a broken disk or file server cannot be killed. */
@@ -13,6 +14,22 @@ interface CgroupUsage {
   readonly rssBytes: number;
   readonly userSeconds: number;
   readonly systemSeconds: number;
+}
+
+/** Creates a group of version 2 in which another program can set limits, and returns its folder. */
+export function createCgroup(cgroup: string): Result<string> {
+  const { folder } = trackingCgroup(cgroup);
+  try {
+    mkdirSync(folder, { recursive: true });
+  } catch (thrown) {
+    return err("io", `cannot create the control group ${folder}: ${failureOf(thrown).message}`);
+  }
+  // A group has a controller only if all groups above it pass that controller down.
+  const names = cgroup.split("/");
+  for (let depth = 1; depth < names.length; depth++)
+    for (const controller of ["cpu", "cpuset", "io", "memory", "pids"])
+      writeControl(trackingCgroup(names.slice(0, depth).join("/")).folder, "cgroup.subtree_control", `+${controller}`);
+  return ok(folder);
 }
 
 export function cgroupMembers(cgroup: string): number[] {

@@ -51,7 +51,7 @@ function withoutLoopback(dns: DNSConfig): DNSConfig {
   return { ...dns, servers: (dns.servers ?? []).filter((server) => !isLoopback(server)) };
 }
 
-function readResolv(path: string): DNSConfig {
+export function readResolv(path: string): DNSConfig {
   const lines = linesOf(path).map((line) =>
     line
       .replace(/[#;].*/, "")

@@ -28,13 +28,17 @@ export async function createNamespace({ allocId, folder }: Place): Promise<Resul
 }
 
 /**
- * Makes the network namespace of a process available at the allocation's `namespacePath`. Plugins never get the path
+ * Makes the network namespace of a driver available at the allocation's `namespacePath`. Plugins never get the path
  * under /proc, because that would lead to another namespace once the pid has been reused.
  */
 export async function adoptNamespace({ allocId, folder }: Place, origin: string): Promise<Result<unknown>> {
   const pid = /^\/proc\/(\d+)\/ns\/net$/.exec(origin)?.[1];
-  if (pid === undefined) return err("internal", `${origin} is not the network namespace of a process`);
-  return runLocked(folder, ["ip", "netns", "attach", allocId, pid]);
+  if (pid !== undefined) return runLocked(folder, ["ip", "netns", "attach", allocId, pid]);
+  if (hasNamespace(allocId, origin)) return ok(undefined);
+  if (!existsSync(origin) || statfsSync(origin).type !== NSFS_MAGIC)
+    return err("io", `the driver has created ${JSON.stringify(origin)}, which is not a network namespace`);
+  // `ip` can attach only the namespace of a process, so a shell enters the namespace first.
+  return runLocked(folder, ["nsenter", `--net=${origin}`, "sh", "-c", 'ip netns attach "$0" $$', allocId]);
 }
 
 export async function removeNamespace({ allocId, folder }: Place): Promise<Result<unknown>> {

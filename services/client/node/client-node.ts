@@ -23,7 +23,7 @@ import { bootId } from "#client/process";
 import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
 import { ServerContact } from "./contact.ts";
-import { createDrivers } from "./drivers.ts";
+import { createDrivers, type NodeDrivers } from "./drivers.ts";
 import { makeFolders } from "./folders.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { loadIdentity, type NodeIdentity, saveIdentity } from "./identity.ts";
@@ -35,6 +35,7 @@ import { openVault } from "./open-vault.ts";
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
+import { logRunning } from "./running-tasks.ts";
 import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
 import type { NodeCredentials, ServerLink } from "#client/link";
@@ -78,8 +79,6 @@ export interface LeaveOptions {
 }
 
 const WAIT_STEP_MS = 20;
-/** The maximum number of running tasks that the log message names. */
-const NAMED_MAX = 5;
 /** The maximum time to wait for the servers to accept the last reports. */
 const FLUSH_MS = 2_000;
 /** The maximum time to wait for tasks to exit after SIGKILL. */
@@ -96,6 +95,8 @@ export class ClientNode {
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
   readonly #drivers: readonly Driver[];
+  readonly #devices: NodeDrivers["devices"];
+  readonly #helpersEnded: NodeDrivers["helpersEnded"];
   readonly #networks: Networks;
   readonly #vault: NodeVault | undefined;
   readonly #presence: Presence;
@@ -117,6 +118,8 @@ export class ClientNode {
     this.#options = options;
     this.#supervisor = parts.supervisor;
     this.#drivers = [...parts.drivers.values()];
+    this.#devices = parts.devices;
+    this.#helpersEnded = parts.helpersEnded;
     this.#lock = parts.lock;
     this.volumes = parts.volumes;
     this.#networks = parts.networks;
@@ -182,14 +185,22 @@ export class ClientNode {
     if (!folders.ok) return folders;
     const lock = lockDirectory(config.stateDirectory);
     if (!lock.ok) return lock;
-    const opened = await ClientNode.#openLocked(options, lock.value).catch((thrown: unknown) =>
+    const abort = new AbortController();
+    // Lift the listener limit. Every driver listens to this signal, so Node would otherwise warn of a leak.
+    setMaxListeners(0, abort.signal);
+    const opened = await ClientNode.#openLocked(options, lock.value, abort).catch((thrown: unknown) =>
       err("io", `cannot open the client's state in ${config.stateDirectory}: ${failureOf(thrown).message}`),
     );
+    if (!opened.ok) abort.abort();
     if (!opened.ok) lock.value[Symbol.dispose]();
     return opened;
   }
 
-  static async #openLocked(options: ClientNodeOptions, lock: Disposable): Promise<Result<ClientNode>> {
+  static async #openLocked(
+    options: ClientNodeOptions,
+    lock: Disposable,
+    abort: AbortController,
+  ): Promise<Result<ClientNode>> {
     const { config, random, logger, timers } = options;
     const { stateDirectory } = config;
     const identity = loadIdentity(stateDirectory, random, logger);
@@ -208,20 +219,10 @@ export class ClientNode {
     if (!volumes.ok) return volumes;
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });
-    const abort = new AbortController();
-    // Lift the listener limit. Every driver listens to this signal, so Node would otherwise warn of a leak.
-    setMaxListeners(0, abort.signal);
-    const shared = {
-      nodeId: identity.value.id,
-      supervisor,
-      clock: options.clock,
-      timers,
-      logger,
-      closed: abort.signal,
-    };
-    const created = createDrivers(config, shared);
+    const shared = { nodeId: identity.value.id, supervisor, clock: options.clock, timers, logger };
+    const created = await createDrivers(config, { ...shared, closed: abort.signal });
     if (!created.ok) return created;
-    const drivers = created.value;
+    const { drivers } = created.value;
     const fingerprint = await fingerprintMachine(
       { ...config.fingerprint, allocDirectory: config.allocDirectory, options: config.options },
       drivers.values(),
@@ -246,7 +247,7 @@ export class ClientNode {
       contact: contact.value,
       volumes: volumes.value,
       node,
-      drivers,
+      ...created.value,
     });
     const restored = client.#restore();
     if (!restored.ok) return restored;
@@ -281,7 +282,7 @@ export class ClientNode {
   start(): void {
     const { outages, consul } = this.#options;
     const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);
-    this.#node = described();
+    this.#node = this.#devices.describe(described());
     this.#presence.start();
     this.garbage.start();
     const changed = (node: Node): void => {
@@ -292,6 +293,7 @@ export class ClientNode {
     outages.onChange = () => changed(described());
     const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
     for (const driver of this.#drivers) watchDriver(driver, watch);
+    this.#devices.watch(() => changed(this.#devices.describe(this.#node)));
     this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));
     this.volumes.start(() => changed(this.volumes.describe(this.#node)));
     const isLive = (allocId: string): boolean => this.allocations.get(allocId)?.isDone === false;
@@ -337,10 +339,11 @@ export class ClientNode {
     this.#presence.stop();
     this.#contact.close();
     this.#reporter.stop();
-    if (!options.stopTasks) this.#logRunning(options.stopCommand);
+    if (!options.stopTasks) logRunning(this.allocations, this.#options.logger, options.stopCommand);
     this.allocations.detachAll();
     await this.#vault?.close(options.stopTasks);
     if (options.stopTasks) for (const driver of this.#drivers) await driver.settle?.();
+    await this.#helpersEnded();
     if (options.stopTasks) await this.#supervisor.leave();
     this.#supervisor.close();
     this.#lock[Symbol.dispose]();
@@ -362,7 +365,7 @@ export class ClientNode {
     return { nodeId: this.#identity.id, secretId: this.#identity.secretId };
   }
 
-  #environment({ drivers }: Parts): AllocEnvironment {
+  #environment({ drivers, devices }: Parts): AllocEnvironment {
     const { config, clock, timers, random, logger } = this.#options;
     return {
       clock,
@@ -370,6 +373,7 @@ export class ClientNode {
       random,
       logger: logger.child("alloc"),
       drivers,
+      devices,
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       consul: this.#options.consul,
       outages: this.#options.outages,
@@ -403,6 +407,7 @@ export class ClientNode {
     return new ClientCommands({
       allocations: this.allocations,
       garbage: this.garbage,
+      devices: this.#devices,
       allocDirectory: config.allocDirectory,
       coreMhz: (this.#node.nodeResources?.cpu.cpuShares ?? 0) / Math.max(1, cpus().length),
       taskCommands: new TaskCommands({ isDisabled: config.disableRemoteExec ?? false, timers, logger }),
@@ -445,17 +450,6 @@ export class ClientNode {
     if (this.#hasList && !this.allocations.isUnsure) this.#reporter.confirm(() => this.#presence.ready());
   }
 
-  #logRunning(stopCommand = "drover agent stop-tasks"): void {
-    const names = [...this.allocations.all].flatMap((runner) =>
-      runner.liveTasks().map(({ task }) => `${runner.allocation.name}/${task}`),
-    );
-    if (names.length === 0) return;
-    const some = names.slice(0, NAMED_MAX).join(", ") + (names.length > NAMED_MAX ? ", …" : "");
-    const what = names.length === 1 ? "1 task keeps" : `${names.length} tasks keep`;
-    const next = "the next agent will take them over";
-    this.#options.logger.log("info", `${what} running: ${some}; ${next}. To end all of them: ${stopCommand}`);
-  }
-
   async #stopTasks(options: LeaveOptions): Promise<Result<void>> {
     this.#maxKillTimeoutMs = Math.min(this.#maxKillTimeoutMs, options.killTimeoutCapMs);
     this.#watch?.[Symbol.dispose]();
@@ -482,7 +476,7 @@ export class ClientNode {
   }
 }
 
-interface Parts {
+interface Parts extends NodeDrivers {
   readonly vault: NodeVault | undefined;
   readonly networks: Networks;
   readonly abort: AbortController;
@@ -493,5 +487,4 @@ interface Parts {
   readonly contact: ServerContact;
   readonly volumes: NodeVolumes;
   readonly node: Node;
-  readonly drivers: ReadonlyMap<string, Driver>;
 }

@@ -5,6 +5,7 @@ import type { AllocCounters, CommandRequest, NodeAnswer } from "#core/rpc";
 import { pauseOverrides } from "#core/runner";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
+import type { NodeDevices } from "#client/device";
 import { AllocFiles } from "#client/files";
 import { sleep } from "#client/waiting";
 import type { Allocations } from "./allocations.ts";
@@ -19,6 +20,7 @@ const MEASURE_MS = 200;
 export interface CommandsOptions {
   readonly allocations: Allocations;
   readonly garbage: GarbageCollector;
+  readonly devices: NodeDevices;
   readonly allocDirectory: string;
   /** The speed of one core, as the scheduler counts it. */
   readonly coreMhz: number;
@@ -138,7 +140,8 @@ export class ClientCommands {
     const sampler = new UsageSampler(this.#options.coreMhz);
     await sampler.usage(runner.value, task, this.#options.clock.nowMs());
     await this.#measuringTime();
-    return ok(await sampler.usage(runner.value, task, this.#options.clock.nowMs()));
+    const usage = await sampler.usage(runner.value, task, this.#options.clock.nowMs());
+    return ok(this.#options.devices.withStats(usage, runner.value.allocation));
   }
 
   /** Reads the counters of allocations for the autoscaler, and leaves out those that cannot be measured. */
@@ -155,7 +158,7 @@ export class ClientCommands {
   async hostStats(): Promise<HostStats> {
     const sampler = new HostSampler(this.#options.allocDirectory, this.#options.coreMhz);
     await this.#measuringTime();
-    return sampler.sample(this.#options.clock.nowMs());
+    return { ...sampler.sample(this.#options.clock.nowMs()), deviceStats: this.#options.devices.stats };
   }
 
   #measuringTime(): Promise<void> {

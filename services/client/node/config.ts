@@ -1,6 +1,7 @@
 import { ENVOY_IMAGE } from "#core/connect";
 import type { ArtifactSettings } from "#client/artifact";
 import type { FingerprintConfig } from "#client/fingerprint";
+import type { PluginSettings } from "#client/plugin";
 import type { TemplateSettings } from "#client/template";
 import type { VolumesConfig } from "#client/volume";
 import type { NetworkConfig } from "#client/network";
@@ -21,6 +22,7 @@ export interface ClientConfig {
   readonly options: Readonly<Record<string, string>>;
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
   readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  readonly externalPlugins?: PluginSettings;
   readonly artifact: ArtifactSettings;
   readonly template: TemplateSettings;
   readonly chrootEnv?: Readonly<Record<string, string>> | undefined;

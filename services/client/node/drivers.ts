@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { ok, ownMember, type Result } from "#core/base";
 import { rawExecPlugin, readSettings } from "#core/drivers";
+import { NodeDevices } from "#client/device";
 import type { Driver, DriverContext, DriverPlugin } from "#client/driver/contract";
 import { docker, podman } from "#client/driver/docker";
 import { envoy } from "#client/driver/envoy";
@@ -9,28 +10,38 @@ import { java } from "#client/driver/java";
 import { qemu } from "#client/driver/qemu";
 import { rawExec } from "#client/driver/raw-exec";
 import type { ClientConfig } from "./config.ts";
+import { startPlugins } from "./plugins.ts";
 
 const plugins: readonly DriverPlugin[] = [docker, envoy, exec, java, podman, qemu, rawExec];
 
 type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid" | "isolation">;
 
+export interface NodeDrivers {
+  readonly drivers: ReadonlyMap<string, Driver>;
+  readonly devices: NodeDevices;
+  /** Waits for the helper programs of drivers and devices, which exit when the agent stops. */
+  readonly helpersEnded: () => Promise<unknown>;
+}
+
 /** Creates all drivers. A driver that is switched off exists too, because tasks of an earlier agent may still use it. */
-export function createDrivers(config: ClientConfig, shared: Shared): Result<ReadonlyMap<string, Driver>> {
+export async function createDrivers(config: ClientConfig, shared: Shared): Promise<Result<NodeDrivers>> {
+  const { name: nodeName, hostEnv, ownUid } = config;
+  const context = { ...shared, nodeName, hostEnv, ownUid, isolation: isolationOf(config) };
   const drivers = new Map<string, Driver>();
   for (const plugin of plugins) {
     const driver = plugin.create(ownMember(config.plugins, plugin.name) ?? {}, {
-      ...shared,
-      nodeName: config.name,
+      ...context,
       stateDirectory: join(config.stateDirectory, "drivers", plugin.name),
-      hostEnv: config.hostEnv,
-      ownUid: config.ownUid,
-      isolation: isolationOf(config),
       logger: shared.logger.child(plugin.name),
     });
     if (!driver.ok) return driver;
     drivers.set(plugin.name, driver.value);
   }
-  return ok(drivers);
+  const external = await startPlugins(config, context);
+  if (!external.ok) return external;
+  for (const driver of external.value.drivers) drivers.set(driver.name, driver);
+  const devices = new NodeDevices(external.value.deviceSources);
+  return ok({ drivers, devices, helpersEnded: () => external.value.ended() });
 }
 
 function isolationOf(config: ClientConfig): DriverContext["isolation"] {

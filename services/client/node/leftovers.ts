@@ -10,6 +10,7 @@ import { removeTree } from "#client/task";
 import { sleep } from "#client/waiting";
 import { refuseForeign } from "./foreign.ts";
 import { lockDirectory, lockHolder } from "./lock.ts";
+import { stopPluginTasks } from "./plugins.ts";
 import { RegionMemory } from "./region-memory.ts";
 
 export interface StopOptions {
@@ -36,9 +37,11 @@ const KILL_MS = 5_000;
 export async function reapLeftovers(options: LeftoverOptions): Promise<boolean> {
   const holder = lockHolder(options.stateDirectory);
   if (holder === undefined || isSame(holder)) return false;
+  const atOnce: KillRuleOf = () => ({ signal: "SIGKILL", timeoutMs: 0 });
+  if (!(await stopPluginTasks(options, linkTo(options), atOnce)).ok) return false;
   const link = linkTo(options);
   if (link.hasRuns) {
-    await endRuns(link, options.timers, () => ({ signal: "SIGKILL", timeoutMs: 0 }));
+    await endRuns(link, options.timers, atOnce);
     const ended = await link.list();
     for (const run of ended.ok ? ended.value : []) await link.release(run.runId);
     await link.leave();
@@ -70,12 +73,15 @@ export async function stopTasks(options: StopOptions, maxKillTimeoutMs: number):
   const stored = prepareAllocations(options);
   if (!stored.ok) return stored;
   const ruleOf = killRulesOf(stored.value, maxKillTimeoutMs);
+  // These come first, because the supervisor must read their output until they have ended.
+  const ofPlugins = await stopPluginTasks(options, linkTo(options), ruleOf);
   const [processes, containers] = await Promise.all([
     stopProcesses(options, ruleOf),
     endContainers(join(stateDirectory, "drivers"), ruleOf, timers),
   ]);
+  if (!ofPlugins.ok) return ofPlugins;
   if (!processes.ok) return processes;
-  return containers.ok ? ok(processes.value + containers.value) : containers;
+  return containers.ok ? ok(ofPlugins.value + processes.value + containers.value) : containers;
 }
 
 async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<Result<number>> {

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
-import { isPrivate, supervisorEntry, supervisorPlaces, type SupervisorPlaces } from "./places.ts";
+import { isPrivate, runPlaces, supervisorEntry, supervisorPlaces, type SupervisorPlaces } from "./places.ts";
 import {
   type Answer,
   encodeFrame,
@@ -160,6 +160,17 @@ export class SupervisorLink {
     const listed = this.hasRuns ? await this.list() : undefined;
     const others = listed?.ok ? listed.value.filter(({ runId }) => !claimed.has(runId)) : [];
     await Promise.all(others.map((status) => this.#discard(status)));
+  }
+
+  /** Returns the named pipes of a run, so that processes that the supervisor has not started can write to its log. */
+  pipesOf(runId: string): { readonly stdout: string; readonly stderr: string } {
+    const { stdout, stderr } = runPlaces(this.#places.runs, runId);
+    return { stdout, stderr };
+  }
+
+  /** Kills and forgets a run, if it exists. */
+  async discard(runId: string): Promise<void> {
+    if (existsSync(runPlaces(this.#places.runs, runId).record)) await this.#discard({ runId, pid: 0 });
   }
 
   /** Kills a run and forgets it. Resolves when it has ended, or after a while if it cannot be killed. */

@@ -3,6 +3,7 @@ import { awaitSidecars, envoyControlPlane, transparentProxy } from "./connect.ts
 import { connectNative } from "./connect-native.ts";
 import { consulToken } from "./consul-token.ts";
 import type { HookList } from "./contract.ts";
+import { reserveDevices } from "./devices.ts";
 import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
 import { secrets } from "./secrets.ts";
@@ -36,6 +37,7 @@ export const hookList: HookList = {
     envoyControlPlane,
     connectNative,
     mountVolumes,
+    reserveDevices,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     consulToken,
     identities,

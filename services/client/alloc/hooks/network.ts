@@ -95,7 +95,9 @@ function additionsOf(context: AllocContext, status: AllocNetworkStatus): Result<
   const hosts = writeBesideTasks(context, ".hosts", hostsText(hostname, status));
   if (!hosts.ok) return hosts;
   const files = { hostsFile: hosts.value, resolvFile: resolv.value };
-  return ok({ network: { namespacePath: namespacePath(context.allocation.id), hostname, ...files } });
+  return ok({
+    network: { namespacePath: namespacePath(context.allocation.id), hostname, address: status.address, ...files },
+  });
 }
 
 function writeResolv(context: AllocContext, sources: readonly (DNSConfig | null)[]): Result<string> {

@@ -83,7 +83,7 @@ export class TemplateChanges {
     const timer = environment.timers.after(timeoutMs, () => abort.abort());
     signal.addEventListener("abort", () => abort.abort(), { signal: abort.signal });
     try {
-      const ran = await this.#runCommand(runId, [script.command, ...script.args], abort.signal);
+      const ran = await this.#runCommand(runId, [script.command, ...script.args], timeoutMs, abort.signal);
       return abort.signal.aborted ? err("timeout", `it took more than ${formatDuration(timeoutMs * 1e6)}`) : ran;
     } finally {
       timer.cancel();
@@ -91,12 +91,17 @@ export class TemplateChanges {
     }
   }
 
-  async #runCommand(runId: string, words: readonly string[], signal: AbortSignal): Promise<Result<void>> {
+  async #runCommand(
+    runId: string,
+    words: readonly string[],
+    scriptTimeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<Result<void>> {
     const { driver } = this.#context;
     if (!driver.exec) return err("invalid", `the driver "${driver.name}" cannot run commands`);
     const scope = this.#context.scope();
     const command = words.map((word) => interpolate(word, scope));
-    const session = await driver.exec(runId, { command, terminal: undefined }, signal);
+    const session = await driver.exec(runId, { command, terminal: undefined, scriptTimeoutMs }, signal);
     if (!session.ok) return session;
     session.value.stdin.end();
     session.value.stdout.resume();

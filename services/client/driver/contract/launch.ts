@@ -15,6 +15,14 @@ export interface TaskMount {
   readonly propagation: "private" | "host-to-task" | "bidirectional";
 }
 
+/** A device file of the node that the task may use at `taskPath`. */
+export interface TaskDevice {
+  readonly hostPath: string;
+  readonly taskPath: string;
+  /** Any of the letters r (read), w (write) and m (create the file). */
+  readonly permissions: string;
+}
+
 export interface TaskPort {
   readonly label: string;
   readonly hostIp: string;
@@ -28,6 +36,7 @@ export interface GroupNetwork {
   readonly namespacePath: string;
   /** The host name is empty if the job sets none. */
   readonly hostname: string;
+  readonly address?: string;
   /** The file of the node that the task sees as /etc/hosts. */
   readonly hostsFile: string | undefined;
   /** The file of the node that the task sees as /etc/resolv.conf. */
@@ -45,6 +54,7 @@ export interface LaunchRequest {
   readonly groupName: string;
   readonly jobId: string;
   readonly jobName: string;
+  readonly parentJobId?: string;
   readonly namespace: string;
   /** The folder that contains the task's `local`, `secrets` and `tmp`. */
   readonly taskDirectory: string;
@@ -67,6 +77,9 @@ export interface LaunchRequest {
     readonly coreMhz?: number | undefined;
   };
   readonly mounts: readonly TaskMount[];
+  readonly devices?: readonly TaskDevice[];
+  /** The part of `env` that describes the devices. */
+  readonly deviceEnv?: Readonly<Record<string, string>>;
   readonly ports: readonly TaskPort[];
   /** The group's own network, or undefined if the group uses the network of the node. */
   readonly network: GroupNetwork | undefined;

@@ -16,6 +16,7 @@ export {
   isolatedDirectories,
   type LaunchRequest,
   type LogTarget,
+  type TaskDevice,
   type TaskMount,
   type TaskPort,
 } from "./launch.ts";

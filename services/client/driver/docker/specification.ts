@@ -137,12 +137,21 @@ function isolationOf(launch: Launch): Docker.HostConfig & { CgroupnsMode: string
     UTSMode: mode(config.uts_mode),
     UsernsMode: config.userns_mode,
     CgroupnsMode: config.cgroupns,
-    Devices: config.devices.map((device) => ({
-      PathOnHost: device.host_path,
-      PathInContainer: device.container_path || device.host_path,
-      CgroupPermissions: device.cgroup_permissions,
-    })),
+    Devices: devicesOf(launch),
   };
+}
+
+function devicesOf({ request, config }: Launch): Docker.DeviceMapping[] {
+  const named = config.devices.map((device) => ({
+    hostPath: device.host_path,
+    taskPath: device.container_path || device.host_path,
+    permissions: device.cgroup_permissions,
+  }));
+  return [...named, ...(request.devices ?? [])].map(({ hostPath, taskPath, permissions }) => ({
+    PathOnHost: hostPath,
+    PathInContainer: taskPath,
+    CgroupPermissions: permissions,
+  }));
 }
 
 function ulimitsOf(limits: Readonly<Record<string, string>>): Result<Docker.Ulimit[]> {

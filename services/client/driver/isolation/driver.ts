@@ -120,7 +120,10 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
       env: this.#envInside(request.env, privileges.value.user),
       privileges: privileges.value,
       files: files.value,
-      devices,
+      devices: [
+        ...devices.map((path) => ({ hostPath: path, taskPath: path, permissions: "rw" })),
+        ...(request.devices ?? []),
+      ],
       cgroup,
       pidsLimit: this.options.pids_limit,
     });

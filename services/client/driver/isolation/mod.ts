@@ -3,4 +3,5 @@
  * folder and some folders of the node. See docs/isolation.md.
  */
 export { IsolatingDriver, type Program } from "./driver.ts";
+export { bindMount, chrootMounts } from "./file-system.ts";
 export { ToolProbe } from "./tool-probe.ts";

@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { release } from "node:os";
 import { formatCoreList } from "#core/values";
 import { hierarchies } from "#client/cgroup";
-import type { LaunchRequest, TaskMount } from "#client/driver/contract";
+import type { LaunchRequest, TaskDevice, TaskMount } from "#client/driver/contract";
 import { CONTAINER_INIT } from "#client/supervisor";
 import { bindMount, type FileSystem } from "./file-system.ts";
 import { SYSTEM_PATH } from "./machine.ts";
@@ -17,7 +17,7 @@ interface Container {
   readonly env: Readonly<Record<string, string>>;
   readonly privileges: Privileges;
   readonly files: FileSystem;
-  readonly devices: readonly string[];
+  readonly devices: readonly TaskDevice[];
   readonly cgroup: string;
   readonly pidsLimit: number;
 }
@@ -56,7 +56,7 @@ const READ_ONLY_PATHS = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/pr
 export function containerSpec(container: Container): object {
   const { request, files, privileges } = container;
   const devices = container.devices.map(deviceOf);
-  const allowed = devices.map((device) => ({ ...device, allow: true, access: "rw" }));
+  const allowed = devices.map((device, at) => ({ ...device, allow: true, access: container.devices[at]?.permissions }));
   return {
     ociVersion: "1.0.2",
     root: { path: files.root },
@@ -174,7 +174,10 @@ function readOnlyOptions(): string[] {
   return major > 5 || (major === 5 && minor >= 12) ? ["rbind", "ro", "rro"] : ["bind", "ro"];
 }
 
-function deviceOf(path: string): object {
-  const { rdev } = statSync(path);
-  return { path, type: "c", major: rdev >> 8, minor: rdev & 0xff, fileMode: 0o666 };
+function deviceOf({ hostPath, taskPath }: TaskDevice): object {
+  const file = statSync(hostPath);
+  if (!file.isCharacterDevice() && !file.isBlockDevice()) throw new Error(`${hostPath} is not a device file`);
+  // Linux keeps the upper bits of the minor number above the major number. See makedev(3).
+  const [major, minor] = [(file.rdev >>> 8) & 0xfff, (file.rdev & 0xff) | ((file.rdev >>> 12) & 0xfff00)];
+  return { path: taskPath, type: file.isBlockDevice() ? "b" : "c", major, minor, fileMode: 0o666 };
 }

@@ -148,14 +148,14 @@ export abstract class SupervisedDriver implements Driver {
   }
 }
 
-function listenerOf(runId: string, watcher: RunWatcher): RunListener {
+export function listenerOf(runId: string, watcher: RunWatcher): RunListener {
   return {
     exited: (exit) => watcher.exited({ oomKilled: false, ...exit }),
     outputLost: (bytes, cause) => watcher.noticed(`${bytes} bytes of output were lost: ${cause} (run ${runId})`),
   };
 }
 
-function outputRules(logs: LogTarget, stream: string): OutputRules | null {
+export function outputRules(logs: LogTarget, stream: string): OutputRules | null {
   if (logs.disabled) return null;
   const { directory, prefix, maxFiles, maxFileSizeBytes } = logs;
   return { directory, prefix: `${prefix}.${stream}`, maxFiles, maxFileSizeBytes };

@@ -3,4 +3,4 @@
  * as a plain process.
  */
 export { binaryCandidates, makeExecutable } from "./binary.ts";
-export { launchFailure, type RunPlan, SupervisedDriver } from "./driver.ts";
+export { launchFailure, listenerOf, outputRules, type RunPlan, SupervisedDriver } from "./driver.ts";

@@ -1,0 +1,34 @@
+import { StringDecoder } from "node:string_decoder";
+import type { Logger, LogLevel } from "#core/base";
+
+const LINE_LENGTH_MAX = 16 * 1024;
+const LEVELS: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
+
+/** Returns a function that divides chunks of output into lines. A line that is too long is divided too. */
+export function lineReader(receive: (line: string) => void): (chunk: Uint8Array) => void {
+  const decoder = new StringDecoder();
+  let rest = "";
+  return (chunk) => {
+    const lines = (rest + decoder.write(Buffer.from(chunk))).split("\n");
+    rest = (lines.at(-1) ?? "").length > LINE_LENGTH_MAX ? "" : (lines.pop() ?? "");
+    for (const line of lines) if (line.trim() !== "") receive(line.trimEnd());
+  };
+}
+
+/** Writes a line of a plugin to the agent's log. Most plugins write JSON with `@level` and `@message`. */
+export function logLine(logger: Logger, line: string): void {
+  const { "@level": named, "@message": message, ...others } = entryIn(line);
+  if (typeof message !== "string") return logger.log("info", line);
+  const details = Object.entries(others).flatMap(([key, value]) =>
+    key.startsWith("@") ? [] : [`${key}=${JSON.stringify(value)}`],
+  );
+  logger.log(LEVELS.find((level) => level === named) ?? "info", [message, ...details].join(" "));
+}
+
+function entryIn(line: string): Readonly<Record<string, unknown>> {
+  try {
+    return line.startsWith("{") ? (JSON.parse(line) as Record<string, unknown>) : {};
+  } catch {
+    return {};
+  }
+}
