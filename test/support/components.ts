@@ -6,7 +6,7 @@ const home = process.env["DROVER_COMPONENTS"] ?? "/opt/drover-components";
 
 /** Returns the path of a real program, or undefined if it is not installed. In CI, a missing program is an error. */
 export function component(
-  name: "bao" | "chromium" | "consul" | "envoy" | "minio" | "prometheus" | "promtool" | "vmlinuz",
+  name: "bao" | "chromium" | "consul" | "envoy" | "go" | "minio" | "prometheus" | "promtool" | "vmlinuz",
 ): string | undefined {
   const named = process.env[`DROVER_${name.toUpperCase()}`];
   const path = named ?? (name === "chromium" ? "/usr/bin/chromium" : join(home, "bin", name));

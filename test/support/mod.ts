@@ -36,6 +36,7 @@ export { CONSUL_TOKEN, type ConsulOptions, ConsulProcess } from "./consul-proces
 export { type DistantRegion, DistantRegions } from "./distant-regions.ts";
 export { FederatedRegion, Federation, type FederationOptions } from "./federation.ts";
 export { freeTcpPorts } from "./free-ports.ts";
+export { buildGoProgram, hasGo } from "./go-program.ts";
 export { GovernedServer } from "./governed-server.ts";
 export { type Minio, minioKeys, startMinio } from "./minio.ts";
 export { type Cut, Network } from "./network.ts";
