@@ -186,7 +186,8 @@ export class AllocMachine {
   /** Stops the allocation. If `skipShutdownDelay` is set, a delay that an earlier call began ends at once. */
   stop(skipShutdownDelay: boolean, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
-      if (skipShutdownDelay) this.#skipsShutdownDelay = true;
+      // An allocation that has not begun has nothing to wait for, and its tasks would start during a delay.
+      if (skipShutdownDelay || this.#beganAtMs === 0) this.#skipsShutdownDelay = true;
       const isFirst = !this.#isStopping;
       this.#isStopping = true;
       this.#drainFirst(isFirst);

@@ -71,3 +71,12 @@ test("the data of a sticky disk passes over a replacement that never began", asy
   await eventually("the third has arrived", () => client.allocations.get(third.id));
   expect(await dataSeenBy(third)).toBe("kept\n");
 });
+
+test("a replacement that is stopped while it waits starts no task during its shutdown delay", async () => {
+  const job = jobOf("delayed", "service", [shellTask("main", "exec sleep 900")], { shutdownDelayNs: 200e6 });
+  const third = allocationOf(newId(3), job, { previousAllocation: second.id });
+  servers.place({ ...second, desiredStatus: "stop" }, third);
+  servers.stop(third);
+  await eventually("the third has ended", () => servers.updates.get(third.id)?.clientStatus === "complete");
+  expect(servers.updates.get(third.id)?.taskStates?.["main"]?.events?.map(({ type }) => type)).toEqual(["Received"]);
+});
