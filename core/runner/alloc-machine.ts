@@ -185,6 +185,8 @@ export class AllocMachine {
 
   /** Stops the allocation. If `skipShutdownDelay` is set, a delay that an earlier call began ends at once. */
   stop(skipShutdownDelay: boolean, nowMs: number): readonly AllocEffect[] {
+    // Work that has ended by itself must not look as if it had been interrupted.
+    if (this.isDone) return [];
     return this.#turn(nowMs, () => {
       // An allocation that has not begun has nothing to wait for, and its tasks would start during a delay.
       if (skipShutdownDelay || this.#beganAtMs === 0) this.#skipsShutdownDelay = true;

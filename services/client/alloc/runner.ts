@@ -2,8 +2,8 @@ import { assert, err, type Logger, ok, type Result } from "#core/base";
 import {
   type Allocation,
   type CheckResult,
+  isBatchJob,
   type Job,
-  proxiesIn,
   type TaskGroup,
   type UpdateStrategy,
 } from "#core/model";
@@ -11,7 +11,6 @@ import type { Check } from "#core/discovery";
 import {
   type AllocEffect,
   AllocMachine,
-  type AllocRules,
   type AllocSnapshot,
   type EventDraft,
   events,
@@ -33,14 +32,13 @@ import { hookList } from "./hooks/list.ts";
 import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
+import { rulesOf } from "./rules.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
 
 const MINUTE_MS = 60_000;
-/** The longest time for which a stop waits until the proxies of an allocation have finished their requests. */
-const DRAIN_LIMIT_NS = 10e9;
 
 type Transition = () => readonly AllocEffect[];
 
@@ -95,7 +93,7 @@ export class AllocRunner {
     this.#job = parts.job;
     this.#group = groupOnNode(parts.group, parts.hooks, environment);
     this.#logger = environment.logger.child(allocation.id.slice(0, 8));
-    this.#machine = new AllocMachine(this.#specs(), this.#rules(), environment.random, this.#nowMs, restored);
+    this.#machine = new AllocMachine(this.#specs(), rulesOf(this.#group), environment.random, this.#nowMs, restored);
     this.#hooks = parts.hooks;
     this.#tasks = this.#createTasks();
   }
@@ -173,7 +171,17 @@ export class AllocRunner {
    */
   resume(): void {
     this.#transition(() => this.#machine.resume(this.#nowMs));
-    if (!this.isWanted && !this.isDone) this.stop(false);
+    this.stopIfUnwanted();
+  }
+
+  /**
+   * Stops the allocation if the servers no longer want it. Lost batch work may have finished while no agent ran, and a
+   * stop would make it count as interrupted. It is therefore left alone while `isUnsure`; call this again afterwards.
+   */
+  stopIfUnwanted(): void {
+    const { clientStatus, desiredTransition } = this.#allocation;
+    const mayHaveFinished = clientStatus === "lost" && isBatchJob(this.#job) && this.isUnsure;
+    if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
   /** Applies a change from the servers: a stop, or settings that can change while the allocation runs. */
@@ -184,19 +192,19 @@ export class AllocRunner {
     if (this.#allocation.deploymentStatus?.healthy === null) this.#store.writeAllocation(this.#allocation);
     this.#job = parts.value.job;
     this.#group = groupOnNode(parts.value.group, this.#hooks, this.#environment);
-    this.#machine.update(this.#specs(), this.#rules());
+    this.#machine.update(this.#specs(), rulesOf(this.#group));
     // If the allocation now belongs to a deployment, this transition judges its health.
     if (this.isWanted) this.#transition(() => []);
-    else if (!this.isDone) this.stop(allocation.desiredTransition.noShutdownDelay ?? false);
+    else this.stopIfUnwanted();
   }
 
   /** Applies a change of the client's `max_kill_timeout`. */
   refresh(): void {
-    this.#machine.update(this.#specs(), this.#rules());
+    this.#machine.update(this.#specs(), rulesOf(this.#group));
   }
 
   stop(skipShutdownDelay: boolean): void {
-    const drains = !this.isStopping && !skipShutdownDelay && this.#rules().drainLimitNs !== 0;
+    const drains = !this.isStopping && !skipShutdownDelay && rulesOf(this.#group).drainLimitNs !== 0;
     this.#transition(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
     if (drains) void this.proxies.drain().then(() => this.#transition(() => this.#machine.timer("drain", this.#nowMs)));
   }
@@ -344,14 +352,6 @@ export class AllocRunner {
         localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
       }),
     );
-  }
-
-  #rules(): AllocRules {
-    return {
-      shutdownDelayNs: this.#group.shutdownDelayNs ?? 0,
-      maxRunDurationNs: this.#group.maxRunDurationNs ?? 0,
-      drainLimitNs: proxiesIn(this.#group).length > 0 ? DRAIN_LIMIT_NS : 0,
-    };
   }
 
   #feed(task: string, input: TaskInput): void {

@@ -196,11 +196,12 @@ export class Allocations {
 
   /**
    * Reports the state of an allocation. If the servers already count it as lost, only its end is reported, and not that
-   * it still runs.
+   * it still runs. Completed work does not wait for its hooks to be undone, because the node may be ready before that.
    */
   #report(report: AllocReport): void {
     const { id, clientStatus } = report.allocation;
-    if (clientStatus === "lost" && this.#runners.get(id)?.isDone !== true) this.#options.forget(id);
+    const isOver = report.status.status === "complete" || this.#runners.get(id)?.isDone === true;
+    if (clientStatus === "lost" && !isOver) this.#options.forget(id);
     else this.#options.report(withListedEnd(report));
   }
 
@@ -401,7 +402,9 @@ export class Allocations {
   }
 
   #becameSure(allocId: string): void {
-    if (this.#unsure.delete(allocId) && this.#unsure.size === 0) this.#options.recovered();
+    if (!this.#unsure.delete(allocId)) return;
+    this.#runners.get(allocId)?.stopIfUnwanted();
+    if (this.#unsure.size === 0) this.#options.recovered();
   }
 
   /**

@@ -7,12 +7,14 @@ import type { Allocation } from "#core/model";
 import { type ClientConfig, ClientNode } from "#client/node";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
+import { SupervisorLink } from "#client/supervisor";
 import {
   allocationOf,
   clientConfig,
   eventually,
   jobOf,
   MemoryLogger,
+  realTimers,
   RememberingServers,
   shellTask,
   startClient,
@@ -158,4 +160,46 @@ test("an allocation whose state cannot be removed is collected later", async () 
   expect(await client.garbage.collectAll()).toBe(0);
   rmSync(copy, { recursive: true });
   expect(await client.garbage.collectAll()).toBe(1);
+});
+
+/** Lets the servers give up on a batch allocation while no agent runs. Its task ends when the file `go` exists. */
+async function loseWhileAway(): Promise<{ readonly allocation: Allocation; readonly go: string }> {
+  const task = shellTask("main", "while [ ! -e go ]; do sleep 0.05; done");
+  const allocation = allocationOf(newId(1), jobOf("once", "batch", [task]));
+  servers.place(allocation);
+  await reached(allocation, "running");
+  await leaveRunning();
+  servers.place({ ...allocation, desiredStatus: "stop", clientStatus: "lost" });
+  return { allocation, go: join(config.allocDirectory, allocation.id, "main", "go") };
+}
+
+/** Starts an agent that learns of the fate of its tasks only after the servers have sent their list. */
+async function openWithLateRecovery({ id }: Allocation): Promise<void> {
+  const { attach } = SupervisorLink.prototype;
+  const spy = vi.spyOn(SupervisorLink.prototype, "attach");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: SupervisorLink, ...parameters) {
+    await eventually("the list has arrived", () => client.allocations.get(id)?.isWanted === false);
+    return attach.apply(this, parameters);
+  });
+  client = await open();
+}
+
+test("lost batch work that finished while no agent ran is reported as complete", async () => {
+  const { allocation, go } = await loseWhileAway();
+  const link = new SupervisorLink({ directory: join(config.stateDirectory, "supervisor"), timers: realTimers, logger });
+  await new Promise((exited) => {
+    void link.attach(link.runIds[0] ?? "", { exited }).then(() => writeFileSync(go, ""));
+  });
+  link.close();
+  await openWithLateRecovery(allocation);
+  await eventually("the node is ready", () => client.isReady);
+  expect(servers.updates.get(allocation.id)?.clientStatus).toBe("complete");
+});
+
+test("lost batch work that still runs is stopped once it has been recovered", async () => {
+  const { allocation } = await loseWhileAway();
+  await openWithLateRecovery(allocation);
+  await reached(allocation, "lost");
+  expect(client.allocations.get(allocation.id)?.liveTasks()).toEqual([]);
 });
