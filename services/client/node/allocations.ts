@@ -46,6 +46,8 @@ export class Allocations {
   /** Allocations that the servers have removed. Their files are deleted as soon as they have ended. */
   readonly #unwanted = new Set<string>();
   #applied: Promise<void> = Promise.resolve();
+  /** Whether the servers have said what they know of the allocations since this agent started. */
+  #isInformed = false;
   #isStopping = false;
   #isDetached = false;
 
@@ -178,9 +180,17 @@ export class Allocations {
       endMs = clock.monotonicMs() + SLICE_MS;
     }
     if (this.#isDetached) return;
+    this.#releaseReports();
     for (const allocation of batch.changed)
       if (batch.isFull || allocation.clientStatus === "unknown") this.#repeatReport(allocation);
     for (const id of [...batch.removed, ...this.#endedBy(batch)]) this.#drop(id);
+  }
+
+  /** Sends the reports that have waited for the first batch. */
+  #releaseReports(): void {
+    if (this.#isInformed) return;
+    this.#isInformed = true;
+    for (const { report } of this.all) this.#report(report);
   }
 
   /**
@@ -200,6 +210,9 @@ export class Allocations {
    */
   #report(report: AllocReport): void {
     const { id, clientStatus } = report.allocation;
+    // Any allocation may be lost until the first batch says otherwise. A report that it runs would replace that status,
+    // and the servers would then take the end of its work for the result of their stop.
+    if (!this.#isInformed && !hasEnded(report.status.status)) return;
     const isOver = report.status.status === "complete" || this.#runners.get(id)?.isDone === true;
     if (clientStatus === "lost" && !isOver) this.#options.forget(id);
     else this.#options.report(withListedEnd(report));

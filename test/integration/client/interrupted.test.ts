@@ -203,3 +203,13 @@ test("lost batch work that still runs is stopped once it has been recovered", as
   await reached(allocation, "lost");
   expect(client.allocations.get(allocation.id)?.liveTasks()).toEqual([]);
 });
+
+test("an agent does not report lost work as running while it waits for the list of the servers", async () => {
+  const { allocation } = await loseWhileAway();
+  const list = servers.list.bind(servers);
+  vi.spyOn(servers, "list").mockImplementation(() => void setTimeout(list, 600));
+  servers.history.length = 0;
+  client = await open();
+  await reached(allocation, "lost");
+  expect(servers.history.map(({ clientStatus }) => clientStatus)).toEqual(["lost"]);
+});
