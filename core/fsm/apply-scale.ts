@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import {
+  AUTOSCALER_MARK,
   isDeploymentActive,
   isParent,
   isSystemJob,
@@ -94,11 +95,11 @@ function bytesOf(event: ScalingEvent): number {
   return bytes;
 }
 
-type Scale = Pick<JobScale, "namespace" | "jobId" | "group" | "count" | "error" | "jobModifyIndex">;
+type Scale = Pick<JobScale, "namespace" | "jobId" | "group" | "count" | "error" | "meta" | "jobModifyIndex">;
 
 /** Finds the group to scale. Fails if its job, its scaling policy or a deployment does not allow the new count. */
 export function checkScale(store: Store, request: Scale): Result<{ readonly job: Job; readonly group: TaskGroup }> {
-  const { namespace, jobId, group: name, count, error, jobModifyIndex } = request;
+  const { namespace, jobId, group: name, count, error, meta, jobModifyIndex } = request;
   const refuse = (message: string, field: string): Result<never> => err("bad_request", message, { field });
   if (count !== null && error) return refuse("scaling action should not contain count if error is true", "Count");
   if (count !== null && count < 0) return refuse("scaling action count can't be negative", "Count");
@@ -121,6 +122,10 @@ export function checkScale(store: Store, request: Scale): Result<{ readonly job:
       field: "Count",
       hint: "wait until the deployment has ended, or change the count in the job file and run it again",
     });
+  // A new count withdraws the region from a rollout. A person may want that, but the autoscaler has only decided before
+  // the promise was written, which leaves the index of the job unchanged.
+  if (count !== null && meta?.[AUTOSCALER_MARK] !== undefined && store.rollouts.hasPromised(namespace, jobId))
+    return err("conflict", "the regions of the job are agreeing on a new version");
   return ok({ job, group });
 }
 

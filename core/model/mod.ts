@@ -196,7 +196,7 @@ export {
   ScalingRequest,
   TaskGroupScaleStatus,
 } from "./scaling.ts";
-export { type ScalingFinding, ScalingStatus } from "./scaling-status.ts";
+export { AUTOSCALER_MARK, type ScalingFinding, ScalingStatus } from "./scaling-status.ts";
 export { JobDispatchRequest, JobDispatchResponse, PeriodicForceResponse } from "./launch-requests.ts";
 export {
   DesiredUpdates,

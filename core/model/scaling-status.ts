@@ -2,6 +2,9 @@
 import { float, type InferFields, instantMs, int, list, ref, type Struct, struct, text } from "#core/schema";
 import { ScalingEvent } from "./scaling.ts";
 
+/** The key in the metadata of an event by which the region's autoscaler marks its own. */
+export const AUTOSCALER_MARK = "drover_autoscaler";
+
 const scalingFindingFields = {
   name: text(1),
   value: float(2, { nullable: true }),

@@ -61,6 +61,11 @@ export class RolloutTable {
     return this.get(namespace, id)?.staged?.version === version;
   }
 
+  /** Whether this region has promised to run a new version of a job, and does not know yet if the rollout takes place. */
+  hasPromised(namespace: string, jobId: string): boolean {
+    return (this.get(namespace, jobId)?.claims ?? []).some(({ job }) => job !== null);
+  }
+
   /** Returns the highest version number of a job that is used or promised, or -1 if there is none. */
   highestVersion(namespace: string, jobId: string): number {
     const record = this.get(namespace, jobId);

@@ -1,9 +1,9 @@
 import { type ScalingDecision, type Plan, Scaler } from "#core/autoscaler";
 import { failureOf, messageWithHint, ok, type Result, type TimerHandle } from "#core/base";
-import type { Job, ScalingStatus, TaskGroup } from "#core/model";
+import { AUTOSCALER_MARK, type Job, type ScalingStatus, type TaskGroup } from "#core/model";
 import type { Submitter } from "#server/jobs";
 import type { AutoscalerPorts } from "./ports.ts";
-import { eventsOf, OWN_MARK, rivalIn, situationOf } from "./situation.ts";
+import { eventsOf, holdOf, rivalIn, situationOf } from "./situation.ts";
 import type { LastCounters, Sources } from "./sources.ts";
 
 /** A problem becomes an event only if it lasts this many evaluations. */
@@ -103,7 +103,7 @@ export class PolicyRun {
     const change = `from ${group.count} to ${count}`;
     if (this.plan.isDryRun) return { state: "dry-run", reason: `would scale ${change}: ${reason}` };
     // The index makes the write fail if the job has changed since the decision, for example under another leader.
-    const written = await this.#write(count, reason, { [OWN_MARK]: "scaling" }, job.jobModifyIndex);
+    const written = await this.#write(count, reason, { [AUTOSCALER_MARK]: "scaling" }, job.jobModifyIndex);
     if (written.ok) {
       logger.log("info", `scaled a group ${change}`, { ...this.#name, reason });
       const direction = count > group.count ? "up" : "down";
@@ -117,6 +117,8 @@ export class PolicyRun {
     }
     if (store.job(job.namespace, job.id)?.jobModifyIndex !== job.jobModifyIndex)
       return { state: "waiting", reason: "the job changed during the evaluation" };
+    const hold = holdOf(store, job);
+    if (hold !== undefined) return { state: "waiting", reason: hold };
     const refusal = messageWithHint(written.failure).replaceAll(/\s+/g, " ");
     return { state: "refused", reason: `cannot scale ${change}: ${refusal}` };
   }
@@ -128,17 +130,17 @@ export class PolicyRun {
   async #note(job: Job, { state, reason }: Outcome, count: number): Promise<void> {
     const { store, clock } = this.#ports;
     const [newest] = eventsOf(store, job, this.#name.group);
-    if (newest?.count === null && newest.meta?.[OWN_MARK] !== undefined) {
-      const isSame = newest.meta[OWN_MARK] === state && newest.meta["count"] === count;
+    if (newest?.count === null && newest.meta?.[AUTOSCALER_MARK] !== undefined) {
+      const isSame = newest.meta[AUTOSCALER_MARK] === state && newest.meta["count"] === count;
       const pauseMs = Math.max(NOTE_PAUSE_MIN_MS, this.plan.cooldownMs, this.plan.upCooldownMs);
       if (isSame || clock.nowMs() - newest.timeMs < pauseMs) return;
     }
     // If this write fails, the next evaluation repeats it.
-    if (this.#timer) await this.#write(null, reason, { [OWN_MARK]: state, count }, 0);
+    if (this.#timer) await this.#write(null, reason, { [AUTOSCALER_MARK]: state, count }, 0);
   }
 
   #write(count: number | null, text: string, meta: EventMeta, jobModifyIndex: number): Promise<Result<unknown>> {
-    const error = meta[OWN_MARK] === "error" || meta[OWN_MARK] === "refused";
+    const error = meta[AUTOSCALER_MARK] === "error" || meta[AUTOSCALER_MARK] === "refused";
     const message = text.slice(0, MESSAGE_LENGTH_MAX);
     return this.#ports.scale({ ...this.#name, count, message, error, meta, jobModifyIndex, submitter });
   }

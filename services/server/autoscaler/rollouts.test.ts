@@ -77,3 +77,19 @@ test("the count stays while the region does not know whether a rollout takes pla
   await world.pass(120);
   expect(status()).toMatchObject({ count: 3 });
 });
+
+test("a change that was decided just before a rollout began does not cancel it", async () => {
+  const { world, script, status, deployments, claim } = await scaledIn("us");
+  let write = (): void => undefined;
+  script.beforeWrite = new Promise((resolve) => (write = resolve));
+  script.wanted = 3;
+  await world.pass(2);
+  await claim(shape("two"));
+  write();
+  await world.pass(5);
+  expect(deployments()).toEqual(["running", "pending"]);
+  expect(status()).toMatchObject({ count: 1, state: "waiting", events: [] });
+  await world.pass(60);
+  expect(deployments()).toEqual(["successful", "successful"]);
+  expect(status()).toMatchObject({ count: 3 });
+});

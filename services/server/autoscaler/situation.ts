@@ -4,8 +4,6 @@ import { ownMember } from "#core/base";
 import { isDeploymentActive, isDeploymentOf, isParent, type Job, type ScalingEvent, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 
-/** The key in the metadata of an event by which the region's autoscaler marks its own. */
-export const OWN_MARK = "drover_autoscaler";
 /** The Nomad Autoscaler puts this key into the metadata of its events. */
 const RIVAL_MARK = "nomad_policy_id";
 const RIVAL_MS = 24 * 3_600_000;
@@ -46,13 +44,12 @@ function roomInQuota(store: Store, job: Job, group: TaskGroup): number {
 }
 
 /** A new count is a new version of the job, which would replace or repeat the rollout of another version. */
-function holdOf(store: Store, job: Job): string | undefined {
+export function holdOf(store: Store, job: Job): string | undefined {
   const { namespace, id } = job;
   const latest = store.latestDeployment(namespace, id);
   if ([latest, store.rollouts.deploymentOf(namespace, id)].some((each) => each && isDeploymentActive(each)))
     return "a deployment of the job is active";
-  if (store.rollouts.get(namespace, id)?.claims?.some((claim) => claim.job !== null))
-    return "the regions of the job are agreeing on a new version";
+  if (store.rollouts.hasPromised(namespace, id)) return "the regions of the job are agreeing on a new version";
   if (latest?.status !== "failed" || !isDeploymentOf(latest, job)) return undefined;
   const { allocations } = store;
   const isOld = (slot: number): boolean =>
