@@ -93,3 +93,12 @@ test("a change that was decided just before a rollout began does not cancel it",
   expect(deployments()).toEqual(["successful", "successful"]);
   expect(status()).toMatchObject({ count: 3 });
 });
+
+test("a region that stays blocked after another has failed says how to let it scale again", async () => {
+  const { world, script, status, deployments, claim } = await scaledIn("eu");
+  await claim(shape("two", { breaksIn: ["us"] }));
+  script.wanted = 3;
+  await world.pass(700);
+  expect(deployments()).toEqual(["blocked", "failed"]);
+  expect(status()).toMatchObject({ count: 1, reason: expect.stringContaining("deployment unblock") });
+});

@@ -47,8 +47,11 @@ function roomInQuota(store: Store, job: Job, group: TaskGroup): number {
 export function holdOf(store: Store, job: Job): string | undefined {
   const { namespace, id } = job;
   const latest = store.latestDeployment(namespace, id);
-  if ([latest, store.rollouts.deploymentOf(namespace, id)].some((each) => each && isDeploymentActive(each)))
-    return "a deployment of the job is active";
+  const regional = store.rollouts.deploymentOf(namespace, id);
+  // This status does not end by itself if another region has failed.
+  if (regional?.status === "blocked")
+    return "the deployment of the job waits for other regions; if one has failed, end the wait with `drover deployment unblock`";
+  if ([latest, regional].some((each) => each && isDeploymentActive(each))) return "a deployment of the job is active";
   if (store.rollouts.hasPromised(namespace, id)) return "the regions of the job are agreeing on a new version";
   if (latest?.status !== "failed" || !isDeploymentOf(latest, job)) return undefined;
   const { allocations } = store;
