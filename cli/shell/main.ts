@@ -2,6 +2,9 @@ import { writeSync } from "node:fs";
 import { runCommand } from "./run.ts";
 import type { Command } from "./command.ts";
 
+/** The exit code that a shell reports for a program that SIGPIPE has ended. Node ignores that signal. */
+const EXIT_OUTPUT_CLOSED = 141;
+
 /** Runs a command in this process. The command uses the process's streams, and its result is the exit code. */
 export async function runProcess(command: Command, argv: readonly string[], program: string): Promise<void> {
   const controller = new AbortController();
@@ -39,14 +42,15 @@ function writeAll(descriptor: number, text: string | Uint8Array): void {
       at += writeSync(descriptor, bytes, at);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      if (code === "EPIPE") process.exit(0);
+      if (code === "EPIPE") leaveQuietly();
       if (code !== "EAGAIN") throw error;
     }
   }
 }
 
-function leaveQuietly(): void {
-  process.exit(0);
+/** Ends a command whose output nobody reads any more. Its work may be unfinished, so it must not report success. */
+function leaveQuietly(): never {
+  process.exit(EXIT_OUTPUT_CLOSED);
 }
 
 async function readAll(): Promise<string> {

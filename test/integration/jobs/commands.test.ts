@@ -253,3 +253,12 @@ test("running a completed batch job again says that nothing was started", async 
   const second = await cli(agent.address, "job", "run", "once.hcl");
   expect([second.code, second.out]).toEqual([0, expect.stringContaining(hint)]);
 });
+
+test("a command that is cut short because its output was closed does not report success", async () => {
+  writeFileSync(join(folder, "unread.hcl"), job({ id: "unread" }));
+  const args = [join(checkout, "bin/drover"), "job", "run", `-address=${agent.address}`, "unread.hcl"];
+  const child = spawn(process.execPath, args, { cwd: folder, stdio: ["ignore", "pipe", "ignore"] });
+  child.stdout.destroy();
+  const [code] = await once(child, "exit");
+  expect(code).toBe(141);
+});
