@@ -1,6 +1,6 @@
 import { readFile, statfs } from "node:fs/promises";
 import { hostname, machine, networkInterfaces, release, type, version } from "node:os";
-import { REDACTED } from "#core/config";
+import { REDACTED } from "#core/base";
 
 /** Matches the environment variables whose values are shown. Any other may hold a secret, whatever its name is. */
 const HARMLESS =

@@ -1,7 +1,7 @@
 import type { Session } from "node:inspector/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { err, failureOf, ok, orThrow, type Result } from "#core/base";
-import { REDACTED, withoutInlineSecrets } from "#core/config";
+import { err, failureOf, ok, orThrow, REDACTED, type Result } from "#core/base";
+import { withoutInlineSecrets } from "#core/config";
 import { type Body, countOf, type Parameters } from "./parameters.ts";
 
 const SECONDS_MAX = 60;

@@ -1,4 +1,5 @@
-import { REDACTED, withoutUrlSecrets } from "#core/config";
+import { REDACTED } from "#core/base";
+import { withoutUrlSecrets } from "#core/config";
 
 /** Matches JWTs, and the tokens of Vault and OpenBao. */
 const TOKEN = /\b(?:eyJ[\w.-]{16,}|(?:hv[sbr]|s)\.[\w-]{24,})/g;

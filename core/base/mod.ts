@@ -48,7 +48,7 @@ export { ownMember } from "./own-member.ts";
 export { pick } from "./pick.ts";
 export { product } from "./product.ts";
 export { Prng } from "./prng.ts";
-export { Secret } from "./secret.ts";
+export { REDACTED, Secret } from "./secret.ts";
 export { Semaphore } from "./semaphore.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
 export { sortedLazily } from "./sorted-lazily.ts";

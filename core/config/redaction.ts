@@ -1,4 +1,4 @@
-export const REDACTED = "<redacted>";
+import { REDACTED } from "#core/base";
 
 /** Matches the names of keys whose values are secret. Keys such as `token_file` and `token_ttl` do not match. */
 const SECRET_NAME =

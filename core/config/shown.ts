@@ -1,6 +1,7 @@
+import { REDACTED } from "#core/base";
 import type { Key, Keys, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
-import { isSecretName, REDACTED, withoutInlineSecrets } from "./redaction.ts";
+import { isSecretName, withoutInlineSecrets } from "./redaction.ts";
 import type { AgentSettings } from "./settings.ts";
 
 const NS_PER_MS = 1_000_000;
