@@ -41,10 +41,11 @@ export class Drainer {
     this.#random = random;
   }
 
-  changed(store: Store, { rows, allocations }: ChangeSet): void {
+  changed(store: Store, { command, rows, allocations }: ChangeSet): void {
     const { draining } = store.nodes;
     if (draining.size === 0) return;
     for (const { table, id } of rows) if (table === "nodes") this.#nodes.add(id);
+    if (command === "csiClaimRemove") for (const node of draining) this.#nodes.add(store.nodes.idAt(node));
     const { columns } = store.allocations;
     for (const { slot } of allocations) {
       const node = columns.node.get(slot);

@@ -17,9 +17,13 @@ export type NodeStep =
 export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const { allocations, nodes } = store;
   const ignoresSystem = node.drainStrategy?.ignoreSystemJobs ?? false;
+  // CSI plugins are system jobs, and must keep running until they have unmounted the volumes of the other jobs.
+  const hasClaims = (slot: number): boolean =>
+    allocations.versionAt(slot).hasCsiVolumes && store.csi.claimsOf(allocations.idAt(slot)).length > 0;
   // Operators switch a node off when its drain is complete, so ephemeral disks must have left it by then.
   const isBusy = (slot: number): boolean =>
-    !hasEnded(allocations.clientAt(slot)) || (!isOverdue(node, nowMs) && isDiskMoving(store, slot));
+    !hasEnded(allocations.clientAt(slot)) ||
+    (!isOverdue(node, nowMs) && (isDiskMoving(store, slot) || hasClaims(slot)));
   const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (node.status !== "down" && isBusy(slot));
   const left = allocations
     .ofNode(nodes.slotOf(node.id))

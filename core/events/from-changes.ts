@@ -6,6 +6,8 @@ import {
   Allocation,
   AuthMethodStub,
   BindingRule,
+  CSIPlugin,
+  CSIVolume,
   Deployment,
   Evaluation,
   HostVolume,
@@ -17,7 +19,16 @@ import {
   Variable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
-import { type ChangeSet, readAllocation, readServices, rowKey, type Store, type TableName } from "#core/store";
+import {
+  type ChangeSet,
+  csiPluginSummary,
+  readAllocation,
+  readCsiVolume,
+  readServices,
+  rowKey,
+  type Store,
+  type TableName,
+} from "#core/store";
 import { shownVariable } from "#core/variables";
 import { encodeJson } from "#core/wire";
 import type { RegionEvent } from "./event.ts";
@@ -52,6 +63,8 @@ const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["
   ["nodeEligibility", "NodeEligibility"],
   ["nodeDrain", "NodeDrain"],
   ["drainCompletion", "NodeDrain"],
+  ["csiClaimPut", "CSIVolumeClaim"],
+  ["csiClaimRemove", "CSIVolumeClaim"],
 ]);
 
 interface Topic<T> {
@@ -137,6 +150,24 @@ const topics: Readonly<Partial<Record<TableName, Describe>>> = {
     filterKeys: ({ id, name, pluginId }) => [id, name, pluginId],
     changed: "HostVolumeRegistered",
     deleted: ["HostVolumeDeleted", "ID"],
+  }),
+  csi_volumes: describing({
+    topic: "CSIVolume",
+    member: "Volume",
+    find: (store, { namespace, id }) => readCsiVolume(store, namespace, id),
+    encode: encoding<CSIVolume>(CSIVolume),
+    filterKeys: ({ id, name, pluginId }) => [id, name, pluginId],
+    changed: "CSIVolumeRegistered",
+    deleted: ["CSIVolumeDeregistered", "ID"],
+  }),
+  csi_plugins: describing({
+    topic: "CSIPlugin",
+    member: "Plugin",
+    find: (store, { id }) => csiPluginSummary(store, id),
+    encode: encoding<CSIPlugin>(CSIPlugin),
+    filterKeys: ({ id }) => [id],
+    changed: "CSIPluginUpdated",
+    deleted: ["CSIPluginDeleted", "ID"],
   }),
   variables: describing({
     topic: "Variable",

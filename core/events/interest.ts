@@ -23,6 +23,7 @@ const capabilityOfTopic: ReadonlyMap<string, NamespaceCapability> = new Map([
   ["Deployment", "read-job"],
   ["Service", "read-job"],
   ["HostVolume", "host-volume-read"],
+  ["CSIVolume", "csi-read-volume"],
 ]);
 
 /** Reads the values of the parameter `topic`, which have the form `Topic` or `Topic:key`. */
@@ -40,7 +41,7 @@ export function parseTopics(values: readonly string[]): Result<Interest["topics"
 /** Returns the first requested topic whose events the subscriber may never read, if any. */
 export function forbiddenTopic({ topics, namespace, permissions }: Interest): string | undefined {
   const isOpen = (topic: string): boolean => {
-    if (topic === ANY) return ["Node", ...capabilityOfTopic.keys()].some(isOpen);
+    if (topic === ANY) return ["Node", "CSIPlugin", ...capabilityOfTopic.keys()].some(isOpen);
     if (topic === "Variable") return permissions.listsVariablesIn(namespace);
     const capability = capabilityOfTopic.get(topic);
     if (capability && namespace === ANY) return permissions.inAnyNamespace(capability);
@@ -80,5 +81,6 @@ function mayRead(
   const capability = capabilityOfTopic.get(topic);
   if (capability) return permissions.inNamespace(namespace, capability);
   if (topic === "Variable") return permissions.onVariable(namespace, key, "list");
+  if (topic === "CSIPlugin") return permissions.inRegion("plugin:read");
   return topic === "Node" ? permissions.inRegion("node:read") : permissions.isManagement;
 }

@@ -55,6 +55,7 @@ function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outc
 /** Names the kind of data that is still encrypted with a key. */
 function encryptedData(store: Store, keyId: string): string | undefined {
   if (store.variables.usesKey(keyId)) return "variables";
+  if (store.csi.byKey.has(keyId)) return "the secrets of CSI volumes";
   if (store.tokens.usesKey(keyId)) return "ACL tokens";
   if (store.signIn.encryptedWith(keyId).length > 0) return "auth methods";
   if (store.mesh.authority.row?.encrypted.keyId === keyId) return "the certificates of the mesh";

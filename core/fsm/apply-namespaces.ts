@@ -60,7 +60,7 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
     return err("invalid", listed(problems), { hint });
   }
   const [volume] = store.volumes.rows.values(rowKey(name, ""));
-  if (volume) {
+  if (volume || store.csi.hasVolumesIn(name)) {
     const hint = `delete its volumes first; \`drover volume status -namespace ${name}\` lists them`;
     return err("invalid", listed([`namespace ${JSON.stringify(name)} has volumes in regions: [${region}]`]), { hint });
   }
@@ -88,6 +88,7 @@ export function namespaceUse(store: Store, name: string): string | undefined {
   const [work] = usesOf(store, name);
   if (work !== undefined) return `non-terminal ${work}`;
   if (store.mesh.usageOf(name).count > 0) return "configuration entries";
+  if (store.csi.hasVolumesIn(name)) return "volumes";
   return (["volumes", "variables"] as const).find((table) => !store[table].rows.values(rowKey(name, "")).next().done);
 }
 

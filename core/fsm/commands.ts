@@ -28,6 +28,7 @@ import {
 } from "#core/schema";
 import { PlacementBatch } from "#core/store";
 import { admissionCommandTypes } from "./admission-policies.ts";
+import { csiCommandTypes } from "./csi.ts";
 import { meshCommandTypes } from "./mesh.ts";
 import { progressiveCommandTypes } from "./progressive-commands.ts";
 import { autopilotCommandTypes } from "./autopilot.ts";
@@ -429,6 +430,7 @@ export const commandTypes = {
   ...quotaCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,
+  ...csiCommandTypes,
   ...autopilotCommandTypes,
   ...restoreCommandTypes,
   ...rolloutCommandTypes,

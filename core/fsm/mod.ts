@@ -31,3 +31,4 @@ export { type PersistedState, persist, persistForBackup, restore, SnapshotReader
 export { oldestExpired, trimmedTimeline } from "./timelines.ts";
 export { stateHash } from "./state-hash.ts";
 export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";
+export { unknownCsiVolume } from "./csi.ts";

@@ -36,6 +36,7 @@ import { volumeRules } from "./apply-volumes.ts";
 import { autopilotRules } from "./autopilot.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
+import { csiRules } from "./csi.ts";
 import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
 import { statusOf } from "./job-status.ts";
 import { meshRules } from "./mesh.ts";
@@ -226,6 +227,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...quotaRules,
   ...variableRules,
   ...volumeRules,
+  ...csiRules,
   ...autopilotRules,
   ...restoreRules,
   ...rolloutRules,

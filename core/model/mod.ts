@@ -488,3 +488,6 @@ export * from "./mesh.ts";
 export * from "./progressive.ts";
 export * from "./progressive-state.ts";
 export * from "./progressive-group.ts";
+export * from "./csi.ts";
+export * from "./csi-info.ts";
+export { areRivalClaims, csiAccessModes, csiUse, csiVolumeRequests, isShareable } from "./volume-use.ts";

@@ -1,6 +1,5 @@
 /** Declares a node, which is a machine that runs allocations. */
 import {
-  any,
   bool,
   durationNs,
   int,
@@ -17,6 +16,7 @@ import {
 } from "#core/schema";
 import { NodeReservedResources, NodeResources } from "./node-resources.ts";
 import { nodeEligibilities, nodeStatuses } from "./words.ts";
+import { CSIInfo } from "./csi-info.ts";
 
 const drainStrategyFields = {
   deadlineNs: durationNs(1),
@@ -119,8 +119,14 @@ const nodeFields = {
     23,
     ref.of(() => DriverInfo),
   ),
-  csiControllerPlugins: map(24, any),
-  csiNodePlugins: map(25, any),
+  csiControllerPlugins: map(
+    24,
+    ref.of(() => CSIInfo),
+  ),
+  csiNodePlugins: map(
+    25,
+    ref.of(() => CSIInfo),
+  ),
   hostVolumes: map(
     26,
     ref.of(() => ClientHostVolumeConfig),

@@ -1,9 +1,9 @@
 import { codeOf, deviceInstanceName, type Node, nodeEligibilities, nodeStatuses } from "#core/model";
 import {
+  csiShortage,
   type Decision,
   exceededQuota,
   type GroupPlacements,
-  MISSING_VOLUMES,
   type PlannedPlacement,
   VolumeNeeds,
   withoutPauses,
@@ -55,7 +55,7 @@ export function* checkPlanInSteps(
 ): Generator<undefined, PlanVerdict, undefined> {
   const placements: PlannedPlacement[] = [];
   for (const group of placed) for (const placement of group.placements) placements.push(placement);
-  const refused = new Map(nodesWithoutVolumes(store, job, placed).map((node) => [node, MISSING_VOLUMES]));
+  const refused = new Map(nodesWithoutVolumes(store, job, placed));
   for (const part of partsOf(store, placements, stopped)) {
     yield;
     checkPart(store, part, new UsageChanges(store.nodes, inFlight), refused);
@@ -72,15 +72,19 @@ export function* checkPlanInSteps(
 }
 
 /** Finds the nodes on which a volume was deleted or changed while the plan was being made. */
-function nodesWithoutVolumes(store: Store, job: Decision["job"], placed: Decision["placed"]): number[] {
+function nodesWithoutVolumes(
+  store: Store,
+  job: Decision["job"],
+  placed: Decision["placed"],
+): [node: number, reason: string][] {
   if (!job) return [];
-  const lacking = placed.flatMap(({ group, placements }) =>
-    placements.filter(({ node, nameIndex, usage }) => {
+  return placed.flatMap(({ group, placements }) =>
+    placements.flatMap(({ node, nameIndex, usage }): [number, string][] => {
       const row = usage.volumes && store.nodes.at(node);
-      return row !== undefined && new VolumeNeeds(store, job, group, nameIndex).faultOn(row) !== undefined;
+      const reason = row && new VolumeNeeds(store, job, group, nameIndex).refuse(row);
+      return reason === undefined ? [] : [[node, reason]];
     }),
   );
-  return lacking.map(({ node }) => node);
 }
 
 /** Divides a plan into parts of about `CHANGES_PER_STEP` changes. All changes to one node are in the same part. */
@@ -90,7 +94,9 @@ function partsOf(
   stopped: Plan["stopped"],
 ): PlanPart[] {
   if (placements.length === 0) return [];
-  const length = Math.ceil((placements.length + stopped.length) / CHANGES_PER_STEP);
+  // The use of a CSI volume on one node affects all other nodes, so such a plan cannot be divided.
+  const isWhole = placements.some(({ usage }) => usage.volumes?.some(({ csi }) => csi));
+  const length = isWhole ? 1 : Math.ceil((placements.length + stopped.length) / CHANGES_PER_STEP);
   const parts = Array.from({ length }, (): PlanPart => ({ stopped: [], placements: [] }));
   for (const placement of placements) parts[placement.node % length]?.placements.push(placement);
   for (const { slot } of stopped) parts[allocations.columns.node.get(slot) % length]?.stopped.push(slot);
@@ -118,7 +124,7 @@ function refuse(store: Store, changes: UsageChanges, node: number, usage: Usage)
   if (row === undefined) return "node does not exist";
   if (columns.status.get(node) !== READY) return "node is not ready";
   if (columns.eligibility.get(node) !== ELIGIBLE) return "node is not eligible";
-  const dimension = changes.lacks(node, usage);
+  const dimension = csiShortage(store, changes, node, usage) ?? changes.lacks(node, usage);
   if (dimension !== undefined) return dimension;
   const port = usage.ports.find((each) => changes.isPortTaken(node, each));
   if (port) return `network: port ${port.value} is taken`;

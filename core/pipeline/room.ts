@@ -30,7 +30,10 @@ export interface RoomGain {
 }
 
 /** Finds the nodes on which allocations have ended, and the nodes that have changed. */
-export function roomGainOf(store: Store, { index, rows, allocations: changes }: ChangeSet): RoomGain | undefined {
+export function roomGainOf(
+  store: Store,
+  { index, command, rows, allocations: changes }: ChangeSet,
+): RoomGain | undefined {
   const { allocations, nodes } = store;
   const [gained, jobs] = [new Set<number>(), new Set<JobCounts>()];
   for (const { slot, event } of changes) {
@@ -38,6 +41,11 @@ export function roomGainOf(store: Store, { index, rows, allocations: changes }: 
     gained.add(allocations.columns.node.get(slot));
     jobs.add(allocations.versionAt(slot).jobCounts);
   }
+  // A CSI volume that is new or has become free can be used on any node.
+  const freesVolume = ({ slot }: (typeof changes)[number]): boolean =>
+    allocations.versionAt(slot).hasCsiVolumes && !allocations.isLiveAt(slot);
+  if (command === "csiVolumePut" || changes.some((each) => each.event !== "deleted" && freesVolume(each)))
+    return { ...roomGainOfAll(store), jobs };
   for (const { table, namespace, id, kind } of rows) {
     const volume = table === "host_volumes" ? store.volumes.get(namespace, id) : undefined;
     const slot = table === "nodes" ? nodes.slotOf(id) : volume && nodes.slotOf(volume.nodeId);

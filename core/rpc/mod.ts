@@ -43,4 +43,5 @@ export {
 } from "./node-stream.ts";
 export { type AllocationChanges, encodedJob, type PushedChanges, PushReader, splitPush } from "./push.ts";
 export { packReport, reportBytes } from "./report.ts";
+export { CsiAnswer, CsiCall } from "./csi.ts";
 export { type AllocCounters, UsageCounters } from "./usage-counters.ts";

@@ -12,6 +12,7 @@ import {
   type InferFields,
   type Struct,
 } from "#core/schema";
+import { CsiCall } from "./csi.ts";
 import { SendDisk } from "./disk.ts";
 import { WireFailure } from "./failure.ts";
 import {
@@ -77,6 +78,7 @@ const openRequestFields = {
    * Asks the node to carry out this volume's `operation`. The answer is the volume as JSON, with its path and capacity.
    */
   volume: ref(10, () => HostVolume, { nullable: true }),
+  csi: ref(210, () => CsiCall, { nullable: true }),
   sendDisk: ref(15, () => SendDisk, { nullable: true }),
   readIdentity: bool(17),
   renewIdentity: bool(18),

@@ -12,8 +12,8 @@ export interface Ask {
   readonly cores: readonly CoreRequest[];
 }
 
-export function askOf(group: TaskGroup, nameIndex?: number): Ask {
-  return { group, usage: withVolumes(groupUsage(group), group, nameIndex), cores: coreRequestsOf(group) };
+export function askOf(namespace: string, group: TaskGroup, nameIndex?: number): Ask {
+  return { group, usage: withVolumes(groupUsage(group), namespace, group, nameIndex), cores: coreRequestsOf(group) };
 }
 
 /** Returns the resources that the allocation would use on this node. */

@@ -34,7 +34,7 @@ export function couldTake(store: Store, job: Job, group: TaskGroup, node: number
     if (isOurs && (distinct === "job" || (distinct === "group" && itsGroup.name === group.name))) return false;
     if (mayEvict(job, priorityMax, other)) changes.free(node, allocations.usageAt(slot));
   }
-  if (shortageOn(askOf(group), row, node, changes)) return false;
+  if (shortageOn(askOf(job.namespace, group), row, node, changes)) return false;
   if (DeviceNeeds.of(group, hopeful)?.fits(row, freeAfter(changes, node)) === false) return false;
   return assignPorts(changes, node, group, 0).ok;
 }

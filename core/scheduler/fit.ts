@@ -12,6 +12,7 @@ import { Affinities } from "./affinity.ts";
 import { type Ask, askOf, shortageOn, usageOn } from "./ask.ts";
 import type { TextSearch } from "./constraint.ts";
 import { assignCores } from "./cores.ts";
+import { csiShortage } from "./csi.ts";
 import { type DeviceNeeds, freeAfter } from "./devices.ts";
 import { DistinctProperties, EarlierProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
@@ -20,7 +21,7 @@ import { assignPorts } from "./ports.ts";
 import { type Algorithm, rankFit } from "./score.ts";
 import { PENALTY, ScoreLists } from "./score-lists.ts";
 import { Spreads, withBoost } from "./spread.ts";
-import { MISSING_VOLUMES, VolumeNeeds } from "./volumes.ts";
+import { VolumeNeeds } from "./volumes.ts";
 
 /** An empty set of penalties. Penalties are the nodes on which the predecessors of an allocation have failed. */
 export const noPenalties: ReadonlySet<number> = new Set();
@@ -93,7 +94,7 @@ export class Fit {
    * instance would take quadratic time.
    */
   constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number, previous?: Fit) {
-    this.ask = askOf(group, nameIndex);
+    this.ask = askOf(job.namespace, group, nameIndex);
     this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
@@ -127,8 +128,7 @@ export class Fit {
   refuse(slot: number): Refusal | undefined {
     const node = this.#nodeAt(slot);
     if (!node) return GONE;
-    const filtered =
-      this.feasibility.refuse(node) ?? (this.volumes.faultOn(node) && MISSING_VOLUMES) ?? this.refuseHost(slot);
+    const filtered = this.feasibility.refuse(node) ?? this.volumes.refuse(node) ?? this.refuseHost(slot);
     return filtered === undefined ? this.refuseNow(slot) : { kind: "filtered", reason: filtered };
   }
 
@@ -171,7 +171,8 @@ export class Fit {
   }
 
   #shortageOn(node: Node, slot: number, changes: UsageChanges): string | undefined {
-    const shortage = shortageOn(this.ask, node, slot, changes);
+    const shortage =
+      csiShortage(this.#context.store, changes, slot, this.ask.usage) ?? shortageOn(this.ask, node, slot, changes);
     if (shortage !== undefined || this.devices === undefined) return shortage;
     return this.devices.fits(node, freeAfter(changes, slot)) ? undefined : this.devices.dimension;
   }

@@ -3,6 +3,7 @@ import { rowKey, type Store, UsageChanges } from "#core/store";
 import { Candidacy } from "./candidates.ts";
 import { resolveTarget, TextSearch } from "./constraint.ts";
 import { freeCores } from "./cores.ts";
+import { fullCsiPlugin } from "./csi.ts";
 import { type BusyDevice, freeAfter, type MissingDevice } from "./devices.ts";
 import { Fit, type FitContext } from "./fit.ts";
 import type { MissingNetwork } from "./networks.ts";
@@ -40,6 +41,7 @@ export type Obstacle =
   | { readonly kind: "distinct-property"; readonly text: string }
   | { readonly kind: "volume"; readonly fault: VolumeFault }
   | { readonly kind: "busy-volume"; readonly use: VolumeUse }
+  | { readonly kind: "volume-limit"; readonly pluginId: string }
   | MissingNetwork
   | Shortage
   | { readonly kind: "port"; readonly port: number }
@@ -167,7 +169,12 @@ export class Prospects {
     if (fit.fitsInto(slot, this.#changes)) return [];
     const use = this.#changes.busyVolume(slot, fit.ask.usage);
     const changes = this.#priorityMax > 0 ? this.#withoutEvictable(slot) : this.#changes;
-    return [...(use ? [{ kind: "busy-volume", use } as const] : []), ...this.#shortages(fit, slot, node, changes)];
+    const pluginId = fullCsiPlugin(this.#store, changes, slot, fit.ask.usage);
+    return [
+      ...(use ? [{ kind: "busy-volume", use } as const] : []),
+      ...(pluginId === undefined ? [] : [{ kind: "volume-limit", pluginId } as const]),
+      ...this.#shortages(fit, slot, node, changes),
+    ];
   }
 
   #withoutEvictable(node: number): UsageChanges {

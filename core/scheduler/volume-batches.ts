@@ -1,4 +1,4 @@
-import { hostVolumeRequests, type Job, type TaskGroup, volumeUse } from "#core/model";
+import { csiVolumeRequests, hostVolumeRequests, type Job, type TaskGroup, volumeUse } from "#core/model";
 import type { Store } from "#core/store";
 import type { PlaceBatch } from "./batches.ts";
 import { VolumeNeeds } from "./volumes.ts";
@@ -15,9 +15,13 @@ export function* splitByVolumes(
   candidates: readonly number[],
 ): Generator<readonly [PlaceBatch, readonly number[]]> {
   const requests = hostVolumeRequests(batch.group);
-  if (!requests.some(({ perAlloc, sticky }) => perAlloc || sticky)) return yield [batch, candidates];
+  const hasOwnCsi = csiVolumeRequests(batch.group).some(({ perAlloc }) => perAlloc);
+  if (!hasOwnCsi && !requests.some(({ perAlloc, sticky }) => perAlloc || sticky)) return yield [batch, candidates];
   const nodesOf = instanceNodes(store, job, batch.group, candidates);
-  const instances = batch.places.map((place) => ({ place, nodes: nodesOf(place.nameIndex) }));
+  const instances = batch.places.map((place) => ({
+    place,
+    nodes: nodesOf(place.nameIndex) ?? (hasOwnCsi ? candidates : undefined),
+  }));
   for (const { place, nodes } of instances) if (nodes?.length) yield [{ ...batch, places: [place] }, nodes];
   const unbound = instances.filter(({ nodes }) => nodes === undefined).map(({ place }) => place);
   if (unbound.length > 0) yield [{ ...batch, places: unbound }, candidates];

@@ -2,7 +2,6 @@ import { ownMember } from "#core/base";
 import {
   type HostVolume,
   type HostVolumeClaim,
-  hostVolumeRequests,
   isSystemJob,
   type Job,
   type Node,
@@ -11,18 +10,20 @@ import {
   volumeUse,
 } from "#core/model";
 import type { Store } from "#core/store";
+import { type CsiFault, csiFaultOn, csiFaultText } from "./csi.ts";
 
-export const MISSING_VOLUMES = "missing compatible host volumes";
+const MISSING_VOLUMES = "missing compatible host volumes";
 
 /** The reason why a node cannot give an allocation the volume with this name. */
 export type VolumeFault = { readonly name: string } & (
   | { readonly reason: "missing" | "read-only" }
   | { readonly reason: "state" | "mode"; readonly volume: HostVolume }
   | { readonly reason: "claimed-elsewhere" | "claimed-by-sibling"; readonly claim: HostVolumeClaim }
+  | { readonly reason: "csi"; readonly fault: CsiFault }
 );
 
 /**
- * Decides whether nodes have the host volumes that one instance of a group asks for. It does not check whether another
+ * Decides whether nodes have the volumes that one instance of a group asks for. It does not check whether another
  * writer occupies a volume; `UsageChanges` does that, as it does for other resources.
  */
 export class VolumeNeeds {
@@ -38,7 +39,7 @@ export class VolumeNeeds {
     this.#job = job;
     this.#group = group;
     this.#nameIndex = nameIndex;
-    this.#requests = hostVolumeRequests(group).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
+    this.#requests = Object.values(group.volumes ?? {}).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
   }
 
   get isEmpty(): boolean {
@@ -52,10 +53,25 @@ export class VolumeNeeds {
 
   faultOn(node: Node): VolumeFault | undefined {
     for (const request of this.#requests) {
-      const fault = this.#claimFault(node, request) ?? this.#offerFault(node, request);
+      const fault =
+        request.type === "csi"
+          ? this.#csiFault(node, request)
+          : (this.#claimFault(node, request) ?? this.#offerFault(node, request));
       if (fault) return fault;
     }
     return undefined;
+  }
+
+  /** Describes the fault of a node for the metrics of a placement. */
+  refuse(node: Node): string | undefined {
+    const found = this.faultOn(node);
+    return found?.reason === "csi" ? csiFaultText(found.name, found.fault) : found && MISSING_VOLUMES;
+  }
+
+  #csiFault(node: Node, request: VolumeRequest): VolumeFault | undefined {
+    const { name } = volumeUse(request, this.#nameIndex ?? 0);
+    const fault = csiFaultOn(node, this.#store.csi.get(this.#job.namespace, name), request);
+    return fault && { name, reason: "csi", fault };
   }
 
   #offerFault(node: Node, request: VolumeRequest): VolumeFault | undefined {

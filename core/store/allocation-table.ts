@@ -163,8 +163,8 @@ export class AllocationTable {
 
   /** Returns the resources that an allocation uses on its node while it is live. */
   usageAt(slot: number): Usage {
-    const { usage: shared, group, hasPorts, hasCores, hasDevices, hasVolumes } = this.versionAt(slot);
-    const usage = hasVolumes ? withVolumes(shared, group, this.columns.nameIndex.get(slot)) : shared;
+    const { usage: shared, job, group, hasPorts, hasCores, hasDevices, hasVolumes } = this.versionAt(slot);
+    const usage = hasVolumes ? withVolumes(shared, job.namespace, group, this.columns.nameIndex.get(slot)) : shared;
     if (!hasPorts && !hasCores && !hasDevices) return usage;
     const placement = placementOf(this.bytes.get(this.columns.own.get(slot)));
     const withPorts = { ...usage, ports: hostPorts(placement?.ports ?? null) };

@@ -28,6 +28,8 @@ export const tableNames = [
   "acl_binding_rules",
   "host_volumes",
   "host_volume_claims",
+  "csi_volumes",
+  "csi_plugins",
   "variables",
   "admission_policies",
   "shared_rules",

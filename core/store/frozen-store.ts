@@ -87,6 +87,7 @@ export interface FrozenStore extends Disposable {
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly variables: RowTable<StoredVariable>;
   readonly volumes: VolumeRows;
+  readonly csi: Pick<Store["csi"], "volumes" | "claims">;
   readonly autopilot: AutopilotConfiguration | undefined;
   readonly schedulerConfiguration: SchedulerConfiguration | undefined;
   readonly allocations: FrozenAllocations;
@@ -128,6 +129,7 @@ export function freeze(store: Store): FrozenStore {
     scalingEvents: store.scalingEvents.clone(),
     variables: store.variables.rows.clone(),
     volumes: store.volumes.freeze(),
+    csi: { volumes: store.csi.volumes.clone(), claims: store.csi.claims.clone() },
     schedulerConfiguration: store.schedulerConfiguration,
     autopilot: store.autopilot.row,
     allocations: freezeAllocations(store.allocations),

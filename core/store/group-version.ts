@@ -1,4 +1,4 @@
-import { hostVolumeRequests, type Job, type TaskGroup } from "#core/model";
+import { csiVolumeRequests, type Job, type TaskGroup } from "#core/model";
 import type { GroupCounts, JobCounts } from "./job-counts.ts";
 import { groupUsage, type Usage } from "./usage.ts";
 
@@ -15,6 +15,7 @@ export interface GroupVersion {
   readonly hasCores: boolean;
   readonly hasDevices: boolean;
   readonly hasVolumes: boolean;
+  readonly hasCsiVolumes: boolean;
   /** The number under which `AllocationTable.jobs` keeps the job. */
   readonly jobNumber: number;
   readonly jobCounts: JobCounts;
@@ -35,7 +36,8 @@ export function groupVersion(job: Job, group: TaskGroup, jobNumber: number, jobC
     hasPorts: (group.networks ?? []).length > 0,
     hasCores: (group.tasks ?? []).some(({ resources }) => (resources?.cores ?? 0) > 0),
     hasDevices: (group.tasks ?? []).some(({ resources }) => (resources?.devices?.length ?? 0) > 0),
-    hasVolumes: hostVolumeRequests(group).length > 0,
+    hasVolumes: Object.keys(group.volumes ?? {}).length > 0,
+    hasCsiVolumes: csiVolumeRequests(group).length > 0,
     jobNumber,
     jobCounts,
     counts: jobCounts.group(group.name),

@@ -45,3 +45,5 @@ export { noRestoration, type Restoration } from "./restoration.ts";
 export { hasSameSpec } from "./spec.ts";
 export { finishedWorkFinder } from "./finished-work.ts";
 export { isBaselineAt } from "./baseline.ts";
+export { csiClaimKey } from "./csi-tables.ts";
+export { csiPluginSummary, csiVolumeStub, readCsiPlugin, readCsiVolume } from "./read-csi.ts";

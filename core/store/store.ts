@@ -21,6 +21,7 @@ import { AdmissionTable } from "./admission-table.ts";
 import { AllocationTable, type Health, healths, type NewAllocation } from "./allocation-table.ts";
 import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName } from "./change.ts";
 import { tableNames } from "./change.ts";
+import { CsiTables } from "./csi-tables.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { JobIndexes, type JobScalingPolicy } from "./job-indexes.ts";
@@ -82,6 +83,7 @@ export class Store {
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
   readonly variables = new VariableTable((change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
+  readonly csi = new CsiTables((change) => this.#note(change));
   readonly #evaluationsOfJob = new RowTable<string>();
   readonly #jobIndexes = new JobIndexes();
   readonly #deploymentIndexes = new DeploymentIndexes(this.deployments);
@@ -224,6 +226,7 @@ export class Store {
   putJob(job: Job): void {
     this.jobs.set(rowKey(job.namespace, job.id), job);
     this.#jobIndexes.put(job);
+    this.csi.plugins.followJob(job.namespace, job.id, job);
     this.jobVersions.set(versionKey(job.namespace, job.id, job.version), job);
     this.#note({ table: "jobs", id: job.id, namespace: job.namespace, kind: "upsert" });
     this.#note({ table: "job_versions", id: job.id, namespace: job.namespace, kind: "upsert" });
@@ -237,6 +240,7 @@ export class Store {
   deleteJob(namespace: string, id: string): void {
     const job = this.job(namespace, id);
     if (job) this.#jobIndexes.delete(job);
+    this.csi.plugins.followJob(namespace, id, undefined);
     for (const version of this.versionsOf(namespace, id)) this.deleteJobVersion(version);
     this.jobs.delete(rowKey(namespace, id));
     this.summaries.delete(rowKey(namespace, id));
@@ -394,11 +398,13 @@ export class Store {
   }
 
   putNode(node: Node): void {
+    this.csi.plugins.followNode(this.nodes.get(node.id), node);
     this.nodes.upsert(node);
     this.#note({ table: "nodes", id: node.id, namespace: "", kind: "upsert" });
   }
 
   deleteNode(id: string): void {
+    this.csi.plugins.followNode(this.nodes.get(id), undefined);
     this.nodes.delete(id);
     this.nodeRemovals.note(id, this.#index);
     this.#note({ table: "nodes", id, namespace: "", kind: "delete" });

@@ -4,7 +4,7 @@ import { type HostPort, PORTS } from "./port-set.ts";
 import type { QuotaAccount } from "./quota-account.ts";
 import type { Charge } from "./quota-meters.ts";
 import type { Usage } from "./usage.ts";
-import { VolumeCounts } from "./volume-counts.ts";
+import { addTo, VolumeCounts } from "./volume-counts.ts";
 
 /** The changes to the sums of one node. */
 interface NodeChange {
@@ -24,7 +24,7 @@ export interface FreeShares {
 /** The number of a processor core, or the name of a device instance. */
 type Unit = number | string;
 
-export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
+export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume" | "CSI volume";
 
 /**
  * The changes that a plan, or all plans that are being written to the log, would make to the resources of nodes. They
@@ -91,7 +91,8 @@ export class UsageChanges {
   /** Returns the first resource of which the node has too little for `usage`. Ports are not checked. */
   lacks(slot: number, usage: Usage): Dimension | undefined {
     const { columns } = this.nodes;
-    if (usage.volumes && this.busyVolume(slot, usage)) return "single-writer host volume";
+    const busy = usage.volumes && this.busyVolume(slot, usage);
+    if (busy) return busy.csi ? "CSI volume" : "single-writer host volume";
     const { cpuMhz, memoryMib, diskMib } = this.#total(slot);
     if (columns.usedCpuMhz.get(slot) + cpuMhz + usage.cpuMhz > columns.cpuMhz.get(slot)) return "cpu";
     if (columns.usedMemoryMib.get(slot) + memoryMib + usage.memoryMib > columns.memoryMib.get(slot)) return "memory";
@@ -113,6 +114,13 @@ export class UsageChanges {
    */
   busyVolume(slot: number, { volumes }: Usage): VolumeUse | undefined {
     return volumes?.find((use) => rivalUses(use).some((rival) => this.#volumeUsers(slot, rival) > 0));
+  }
+
+  /** Returns the number of uses of each CSI volume on the node, by the key of the volume's row. */
+  csiVolumesOn(slot: number): Map<string, number> {
+    const counts = this.#beneath?.csiVolumesOn(slot) ?? new Map(this.nodes.volumeUses.csiOf(slot));
+    for (const [key, change] of this.#volumeUses?.csiOf(slot) ?? []) addTo(counts, key, change);
+    return counts;
   }
 
   #volumeUsers(slot: number, use: VolumeUse): number {

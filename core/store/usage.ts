@@ -1,14 +1,14 @@
 import {
   type AllocatedPortMapping,
-  hostVolumeRequests,
+  csiUse,
   type Resources,
   type Task,
   type TaskCores,
   taskDeviceNames,
   type TaskDevices,
   type TaskGroup,
-  type VolumeUse,
   volumeUse,
+  type VolumeUse,
 } from "#core/model";
 import type { HostPort } from "./port-set.ts";
 
@@ -63,10 +63,12 @@ export function withDevices(usage: Usage, taskDevices: readonly TaskDevices[] | 
   return taskDevices === null ? usage : { ...usage, devices: taskDeviceNames(taskDevices) };
 }
 
-/** Adds the host volumes of one instance of a group. Without `nameIndex`, it adds only those that all instances share. */
-export function withVolumes(usage: Usage, group: TaskGroup, nameIndex: number | undefined): Usage {
-  const requests = hostVolumeRequests(group).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
-  return requests.length === 0 ? usage : { ...usage, volumes: requests.map((each) => volumeUse(each, nameIndex ?? 0)) };
+/** Adds the volumes of one instance of a group. Without `nameIndex`, it adds only those that all instances share. */
+export function withVolumes(usage: Usage, namespace: string, group: TaskGroup, nameIndex: number | undefined): Usage {
+  const volumes = Object.values(group.volumes ?? {})
+    .filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined)
+    .map((each) => (each.type === "csi" ? csiUse(namespace, each, nameIndex ?? 0) : volumeUse(each, nameIndex ?? 0)));
+  return volumes.length === 0 ? usage : { ...usage, volumes };
 }
 
 /** Returns the ports that an allocation uses on its node. */

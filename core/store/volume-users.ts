@@ -6,6 +6,6 @@ export function volumeUsers({ allocations, nodes }: Store, { namespace, nodeId, 
   return allocations.ofNode(nodes.slotOf(nodeId)).filter((slot) => {
     const mayRun = allocations.isLiveAt(slot) || allocations.clientAt(slot) === "running";
     if (!mayRun || allocations.jobAt(slot).namespace !== namespace) return false;
-    return allocations.usageAt(slot).volumes?.some((use) => use.name === name) === true;
+    return allocations.usageAt(slot).volumes?.some((use) => !use.csi && use.name === name) === true;
   });
 }

@@ -18,6 +18,7 @@ const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memo
   port: 1,
   "dynamic-ports": 1,
   "busy-volume": 1,
+  "volume-limit": 1,
   "busy-device": 1,
   ineligible: 1.5,
   draining: 2,

@@ -82,7 +82,9 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
     case "volume":
       return describeVolumeFault({ job }, obstacle.fault).message;
     case "busy-volume":
-      return `${volumeTitle(obstacle.use)} already has a writer`;
+      return `${volumeTitle(obstacle.use)} ${obstacle.use.csi ? "is already claimed" : "already has a writer"}`;
+    case "volume-limit":
+      return clipped(`the node has as many volumes as CSI plugin ${obstacle.pluginId} allows`);
     case "distinct-hosts":
       return "distinct_hosts: the job already runs here";
     case "distinct-property":
@@ -149,6 +151,7 @@ function remedyOf(
     case "distinct-property":
       return `add a node, or remove the constraint from job ${job.id}`;
     case "port":
+    case "volume-limit":
     case "dynamic-ports":
       return "free when other allocations on the node end";
     default:

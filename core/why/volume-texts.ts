@@ -3,11 +3,12 @@ import type { NodeObstacle, VolumeUse } from "#core/model";
 import type { VolumeFault } from "#core/scheduler";
 import { holderName, holderRemedy, volumeHolder } from "./holders.ts";
 import { clipped, type Place } from "./situation.ts";
+import { describeCsiClaim, describeCsiFault } from "./csi-texts.ts";
 
 type Description = Omit<NodeObstacle, "kind">;
 
-export function volumeTitle({ name }: { readonly name: string }): string {
-  return `host volume ${clipped(JSON.stringify(name))}`;
+export function volumeTitle({ name, csi }: Pick<VolumeUse, "name" | "csi">): string {
+  return `${csi ? "CSI" : "host"} volume ${clipped(JSON.stringify(name))}`;
 }
 
 export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFault): Description {
@@ -18,6 +19,8 @@ export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFa
         message: `${title} is missing`,
         remedy: `create it in namespace ${job.namespace} with \`drover volume create\`, or add a \`host_volume\` block to the node's configuration`,
       };
+    case "csi":
+      return describeCsiFault(job, fault.name, fault.fault);
     case "read-only":
       return { message: `${title} is read-only`, remedy: "set `read_only = true` in the job's `volume` block" };
     case "state":
@@ -46,6 +49,7 @@ export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFa
 }
 
 export function describeBusyVolume(place: Place, use: VolumeUse): Description {
+  if (use.csi) return describeCsiClaim(place, use);
   const holder = volumeHolder(place, use);
   const writer = holder ? holderName(place, holder) : "another allocation of this job";
   const isOwn = !holder || (holder.job.id === place.job.id && holder.job.namespace === place.job.namespace);

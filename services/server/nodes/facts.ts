@@ -19,7 +19,15 @@ function describe(node: Node): string {
     ],
   );
   const identity = [name, datacenter, nodeClass, nodePool, attributes, meta, drivers, hostVolumes, httpAddr];
-  return JSON.stringify([...identity, nodeResources, reservedResources, links, node.gcVolumesOnNodeGc]);
+  return JSON.stringify([
+    ...identity,
+    nodeResources,
+    reservedResources,
+    links,
+    node.gcVolumesOnNodeGc,
+    csiFacts(node.csiControllerPlugins),
+    csiFacts(node.csiNodePlugins),
+  ]);
 }
 
 /**
@@ -35,9 +43,13 @@ function schedulingFacts(node: Node): string {
   const { cpu, memory, devices } = nodeResources ?? {};
   const drivers = driverFacts(node, ({ detected, healthy }) => [detected, healthy]);
   const identity = [name, datacenter, nodeClass, nodePool, computedClass];
-  return JSON.stringify([...identity, drivers, hostVolumes, cpu, memory, devices]);
+  return JSON.stringify([...identity, drivers, hostVolumes, csiFacts(node.csiNodePlugins), cpu, memory, devices]);
 }
 
 function driverFacts({ drivers }: Node, facts: (info: DriverInfo) => unknown[]): unknown[] {
   return Object.entries(drivers ?? {}).map(([driver, info]) => [driver, ...facts(info)]);
+}
+
+function csiFacts(plugins: Node["csiNodePlugins"]): unknown[] {
+  return Object.values(plugins ?? {}).map((info) => ({ ...info, updateTimeMs: 0 }));
 }
