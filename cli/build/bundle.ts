@@ -6,7 +6,7 @@ const FOLDER = "bundle";
  * Matches the imports that are not bundled: packages, Node's own modules and generated protobuf messages. The
  * exception is `yaml`, which is bundled because every command that reads HCL would otherwise load its 72 files.
  */
-const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/|#plugin-protocol\/)/;
+const EXTERNAL = /^(?!yaml$)(?:[^./#]|#csi\/|#envoy\/|#plugin-protocol\/)/;
 
 /**
  * Merges compiled modules into fewer files, because Node spends most of its startup time on finding and linking

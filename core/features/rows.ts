@@ -49,8 +49,8 @@ export const rows: readonly Row[] = [
     block: "volume",
     path: "volumes",
     effect: "fails",
-    isWanted: ({ type }: VolumeRequest) => type !== "host",
-    explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
+    isWanted: ({ type }: VolumeRequest) => type !== "host" && type !== "csi",
+    explanation: 'does not know this type of volume. Use type = "host" or "csi"',
   },
   ...connectRows,
   { in: "group", ...serviceKind },
@@ -70,7 +70,6 @@ export const rows: readonly Row[] = [
     isWanted: ({ provider }: { provider: string }) => provider !== "nomad" && provider !== "vault",
     explanation: 'reads secrets only from variables and Vault. Use provider = "nomad" or "vault"',
   },
-  { in: "task", block: "csi_plugin", path: "csiPluginConfig", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", ...serviceKind },
 

@@ -96,6 +96,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
   "services/server/backup": ["aws4fetch", "tar-stream"],
   "services/client/artifact": ["aws4fetch", "tar-stream", "yauzl"],
+  "services/client/csi": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/link": ["@grpc/grpc-js"],
   "services/client/plugin": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/driver/docker": ["dockerode", "tar-stream"],

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { err, type Logger, ok, Prng } from "#core/base";
+import { err, type Logger, ok, Prng, Secret } from "#core/base";
 import { Allocation } from "#core/model";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
@@ -49,6 +49,10 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
       config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },
       stateDirectory: folder,
       hostEnv: {},
+      identity: { id: "", secretId: new Secret("") },
+      readApi: () => Promise.reject(new Error("these tasks have no CSI volumes")),
+      clock: time,
+      random: new Prng(1),
       timers: time,
       logger: quiet,
     }),

@@ -49,6 +49,7 @@ export class Allocations {
   /** Whether the servers have said what they know of the allocations since this agent started. */
   #isInformed = false;
   #isStopping = false;
+  #arePluginsLeft = false;
   #isDetached = false;
 
   constructor(options: AllocationsOptions) {
@@ -236,7 +237,13 @@ export class Allocations {
 
   stopAll(): void {
     this.#isStopping = true;
-    for (const runner of this.#runners.values()) if (!runner.isDone) runner.stop(true);
+    const running = [...this.#runners.values()].filter(({ isDone }) => !isDone);
+    const isPlugin = ({ allocation }: AllocRunner): boolean =>
+      groupIn(allocation)?.tasks?.some((task) => task.csiPluginConfig) === true;
+    // CSI plugins stop last, because they have to unmount the volumes of the other allocations.
+    const others = running.filter((runner) => !isPlugin(runner));
+    this.#arePluginsLeft = others.length > 0 && others.length < running.length;
+    for (const runner of others.length > 0 ? others : running) runner.stop(true);
   }
 
   detachAll(): void {
@@ -412,6 +419,7 @@ export class Allocations {
     this.#ended.set(id, this.#options.environment.clock.nowMs());
     const ended = this.#runners.get(id);
     if (ended) this.#beginFollowers(ended, false);
+    if (this.#arePluginsLeft) queueMicrotask(() => this.stopAll());
   }
 
   #becameSure(allocId: string): void {

@@ -215,7 +215,7 @@ export class ClientNode {
       boot: bootId(),
     });
     if (!contact.ok) return contact;
-    const volumes = await NodeVolumes.open({ ...config, config: config.volumes, timers, logger });
+    const volumes = await NodeVolumes.open({ ...options, ...config, config: config.volumes, identity: identity.value });
     if (!volumes.ok) return volumes;
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });

@@ -10,6 +10,8 @@ import {
 } from "#core/model";
 import {
   type AnswerFrame,
+  CsiAnswer,
+  type CsiCall,
   type FileRequest,
   type LogsRequest,
   type MetaRequest,
@@ -70,6 +72,7 @@ export async function answerRequest(
   if (open.collectAll) return done(ok(await commands.collectAll()));
   if (open.hostStats) return asText(ok(await commands.hostStats()), (stats) => encodeJson(HostStats, stats));
   if (open.volume) return ok({ frames: volumeFrames(node, open.volume) });
+  if (open.csi) return ok({ frames: csiFrames(node, open.csi) });
   if (open.readIdentity)
     return asText(await node.tokens.claims(signal), (claims) => JSON.stringify({ Claims: claims }));
   if (open.renewIdentity) return asText(await node.tokens.renew(signal), () => "{}");
@@ -132,6 +135,11 @@ async function answerFile(
 async function* volumeFrames({ volumes }: ClientNode, volume: HostVolume): AsyncGenerator<AnswerFrame> {
   const applied = orThrow(await volumes.apply(volume));
   yield* framesOf([Buffer.from(encodeJson(HostVolume, applied))]);
+}
+
+async function* csiFrames({ volumes, allocations }: ClientNode, call: CsiCall): AsyncGenerator<AnswerFrame> {
+  const answer = orThrow(await volumes.csi.answer(call, allocations.get(call.claim.allocId)?.isDone === false));
+  yield* framesOf([Buffer.from(encodeJson(CsiAnswer, answer))]);
 }
 
 function streamRequest({ origin, offset, follow }: LogsRequest | FileRequest): StreamRequest {

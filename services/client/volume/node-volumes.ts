@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
 import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
+import { NodeCsi, type NodeCsiOptions } from "#client/csi";
 import { Queues } from "#client/waiting";
 import { checkHostPath } from "./config.ts";
 import { VolumeHolders } from "./holders.ts";
@@ -10,13 +11,12 @@ import { VolumeRecords } from "./records.ts";
 /** The time between two searches for new plugins, and between two attempts to restore a volume. */
 const REVIEW_INTERVAL_MS = 30_000;
 
-interface NodeVolumesOptions extends PluginsOptions {
-  readonly stateDirectory: string;
-}
+type NodeVolumesOptions = PluginsOptions & NodeCsiOptions;
 
-/** The host volumes of this node. */
+/** The host volumes of this node. `csi` has its CSI volumes and plugins. */
 export class NodeVolumes {
   readonly holders: VolumeHolders;
+  readonly csi: NodeCsi;
   readonly #options: NodeVolumesOptions;
   readonly #plugins: VolumePlugins;
   readonly #records: VolumeRecords;
@@ -35,13 +35,14 @@ export class NodeVolumes {
   constructor(options: NodeVolumesOptions) {
     this.#options = options;
     this.holders = new VolumeHolders(options.stateDirectory);
+    this.csi = new NodeCsi(options);
     this.#plugins = new VolumePlugins(options);
     this.#records = new VolumeRecords(options.stateDirectory);
   }
 
   static async open(options: NodeVolumesOptions): Promise<Result<NodeVolumes>> {
     const volumes = new NodeVolumes(options);
-    for (const part of [volumes.#records, volumes.holders]) {
+    for (const part of [volumes.#records, volumes.holders, volumes.csi.mounts]) {
       const loaded = part.load(options.logger);
       if (!loaded.ok) return loaded;
     }
@@ -65,6 +66,7 @@ export class NodeVolumes {
    */
   start(onChange: () => void): void {
     this.#onChange = onChange;
+    this.csi.onChange = () => this.#onChange?.();
     void this.#review();
   }
 
@@ -79,7 +81,7 @@ export class NodeVolumes {
     const dynamic = this.#records.all.filter(({ id }) => this.#usable.has(id)).map(offerOf);
     const others = Object.entries(node.attributes ?? {}).filter(([name]) => !name.startsWith(VOLUME_PLUGIN_PREFIX));
     return {
-      ...node,
+      ...this.csi.describe(node),
       attributes: { ...Object.fromEntries(others), ...this.#plugins.attributes },
       hostVolumes: Object.fromEntries([...configured, ...dynamic].map((volume) => [volume.name, volume])),
       gcVolumesOnNodeGc: isCollectedWithNode,

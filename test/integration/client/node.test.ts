@@ -245,10 +245,12 @@ test("an allocation of a deployment is healthy once it has run long enough, and 
 });
 
 test("an unsupported feature fails the task, and the error names the feature and where it is used", async () => {
-  const task = shellTask("main", "true", { csiPluginConfig: { id: "disks" } as Task["csiPluginConfig"] });
+  const task = shellTask("main", "true", {
+    resources: { ...shellTask("main", "true").resources, secretsMb: 1 } as Task["resources"],
+  });
   const update = await reached(place("service", [task]), "failed");
   expect(transcript(update).at(-1)).toBe(
-    `Failed Validation: this version does not act on csi_plugin (job "job${lastId}", group "web", task "main")`,
+    `Failed Validation: this version does not act on resources.secrets (job "job${lastId}", group "web", task "main")`,
   );
 });
 

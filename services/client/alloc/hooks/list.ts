@@ -3,6 +3,7 @@ import { awaitSidecars, envoyControlPlane, transparentProxy } from "./connect.ts
 import { connectNative } from "./connect-native.ts";
 import { consulToken } from "./consul-token.ts";
 import type { HookList } from "./contract.ts";
+import { csiPlugin, csiVolumes } from "./csi.ts";
 import { reserveDevices } from "./devices.ts";
 import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
@@ -26,6 +27,7 @@ export const hookList: HookList = {
     // All later hooks may write into these folders.
     allocFolders,
     holdVolumes,
+    csiVolumes,
     groupNetwork,
     hostDns,
     transparentProxy,
@@ -36,6 +38,7 @@ export const hookList: HookList = {
     // This comes early, so that no other hook can delay the takeover of a proxy.
     envoyControlPlane,
     connectNative,
+    csiPlugin,
     mountVolumes,
     reserveDevices,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.

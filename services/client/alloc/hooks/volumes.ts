@@ -56,13 +56,12 @@ export const mountVolumes: TaskHook = {
 };
 
 async function mountOf(context: TaskContext, wanted: VolumeMount): Promise<Result<TaskMount>> {
-  const { allocation, job, group, environment } = context;
   const subject = `the mount of volume ${JSON.stringify(wanted.volume)}`;
-  const request = ownMember(group.volumes ?? {}, wanted.volume);
+  const request = ownMember(context.group.volumes ?? {}, wanted.volume);
   if (!request) return err("bad_request", `${subject} has no volume block in its group`);
   const taskPath = posix.resolve("/", interpolate(wanted.destination, context.scope()));
   if (taskPath === "/") return err("bad_request", `${subject} needs a destination other than /`);
-  const volume = await environment.volumes.find(job.namespace, useOf(allocation, request).name);
+  const volume = await findVolume(context, request);
   if (!volume.ok) return volume;
   const isReadOnly = volume.value.readOnly || request.readOnly || wanted.readOnly;
   const propagation = (wanted.propagationMode || "private") as TaskMount["propagation"];
@@ -70,6 +69,16 @@ async function mountOf(context: TaskContext, wanted: VolumeMount): Promise<Resul
   if (isReadOnly && propagation === "bidirectional")
     return err("bad_request", `${subject} is read-only, so its propagation_mode cannot be bidirectional`);
   return ok({ hostPath: volume.value.path, taskPath, isReadOnly, propagation });
+}
+
+async function findVolume(
+  { allocation, job, environment: { volumes } }: TaskContext,
+  request: VolumeRequest,
+): Promise<Result<{ readonly path: string; readonly readOnly: boolean }>> {
+  const { name } = useOf(allocation, request);
+  if (request.type !== "csi") return volumes.find(job.namespace, name);
+  const path = volumes.csi.mounts.pathOf({ allocId: allocation.id, volumeId: name });
+  return path.ok ? ok({ path: path.value, readOnly: false }) : path;
 }
 
 function useOf({ name }: Allocation, request: VolumeRequest): VolumeUse {

@@ -1,0 +1,94 @@
+import { rm } from "node:fs/promises";
+import { join, posix } from "node:path";
+import { assert, err, messageWithHint, ok } from "#core/base";
+import { csiRolesOf, csiVolumeRequests } from "#core/model";
+import { events } from "#core/runner";
+import { unmountBelow } from "#client/csi";
+import type { TaskMount } from "#client/driver/contract";
+import type { AllocHook, TaskHook } from "./contract.ts";
+
+const SOCKET_PATH_BYTES_MAX = 107;
+/** The maximum number of events about one wait. A reason that keeps changing would push all other events out. */
+const REASONS_MAX = 20;
+
+/** Mounts the CSI volumes of an allocation on the node. Its state is the folder that contains all such mounts. */
+export const csiVolumes: AllocHook<string> = {
+  name: "csi-volumes",
+  repeats: "after-reboot",
+  isNeeded: ({ group }) => csiVolumeRequests(group).length > 0,
+  async run(context, memory) {
+    const { allocation, group, environment, signal } = context;
+    const { csi } = environment.volumes;
+    const saved = memory.save(csi.folder);
+    if (!saved.ok) return saved;
+    const reasons: string[] = [];
+    for (const [name, { type }] of Object.entries(group.volumes ?? {})) {
+      if (type !== "csi") continue;
+      const mounted = await csi.mount({ allocId: allocation.id, name }, signal, (reason) => {
+        const message = `Waiting for CSI volume ${JSON.stringify(name)}: ${reason}`;
+        if (reasons.at(-1) === message || reasons.length === REASONS_MAX) return;
+        reasons.push(message);
+        context.emit({ type: "Task hook message", message, displayMessage: message });
+      });
+      if (!mounted.ok)
+        return {
+          ok: false,
+          failure: {
+            message: `cannot mount CSI volume ${JSON.stringify(name)}: ${messageWithHint(mounted.failure)}`,
+            recoverable: true,
+          },
+        };
+    }
+    return ok({});
+  },
+  undo: (folder, { allocId, environment }) =>
+    environment ? environment.volumes.csi.unmount(allocId) : unmountBelow(folder),
+};
+
+/** Gives a plugin its socket and the folder for its mounts, and watches its health. Its state is the folder of the socket. */
+export const csiPlugin: TaskHook<string> = {
+  name: "csi-plugin",
+  repeats: "every-start",
+  runsAtTakeover: true,
+  isNeeded: ({ task }) => task.csiPluginConfig !== null,
+  run({ allocation, task, driver, environment, control }, memory) {
+    const [{ csi }, config] = [environment.volumes, task.csiPluginConfig];
+    assert(config, "the hook runs only for plugins");
+    const mountsVolumes = csiRolesOf(config.type).includes("node");
+    const { filesystem } = driver.capabilities;
+    if (mountsVolumes && filesystem === "chroot")
+      return err(
+        "invalid",
+        `driver ${task.driver} keeps a task from mounting anything on the node, so it can run only a CSI plugin of the type controller; use docker, podman or raw_exec`,
+      );
+    const [socketFolder, mountsFolder] = [csi.socketFolderOf(allocation.id, task.name), csi.mounts.folderOf(config.id)];
+    const isIsolated = filesystem !== "none";
+    const [socketPath, mountsPath] = isIsolated
+      ? [posix.resolve("/", config.mountDir), posix.resolve("/", config.stagePublishBaseDir)]
+      : [socketFolder, mountsFolder];
+    const socket = join(socketPath, "csi.sock");
+    if (Buffer.byteLength(socket) > SOCKET_PATH_BYTES_MAX)
+      return err(
+        "invalid",
+        `the path ${socket} is too long for a socket; choose a shorter ${isIsolated ? "mount_dir" : "data_dir for the agent"}`,
+      );
+    const saved = memory.state === undefined ? memory.save(socketFolder) : ok(undefined);
+    if (!saved.ok) return saved;
+    const running = control.running().then((runId) => runId !== undefined);
+    const onTimeout = (reason: string): void =>
+      control.fail(events.killingFailed(`The CSI plugin did not become healthy within its health_timeout: ${reason}`));
+    control.keepOpen(csi.watch({ allocId: allocation.id, config, socketFolder, mountsPath, running, onTimeout }));
+    const mounts: TaskMount[] = [
+      { hostPath: socketFolder, taskPath: socketPath, isReadOnly: false, propagation: "private" },
+    ];
+    if (mountsVolumes)
+      mounts.push(
+        { hostPath: mountsFolder, taskPath: mountsPath, isReadOnly: false, propagation: "bidirectional" },
+        // The devices that a controller attaches appear after the container has started.
+        { hostPath: "/dev", taskPath: "/dev", isReadOnly: false, propagation: "private" },
+      );
+    const env = Object.hasOwn(task.env ?? {}, "CSI_ENDPOINT") ? {} : { CSI_ENDPOINT: `unix://${socket}` };
+    return ok({ env, mounts: isIsolated ? mounts : [] });
+  },
+  undo: async (folder) => ok(await rm(folder, { recursive: true, force: true })),
+};
