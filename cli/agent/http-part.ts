@@ -26,7 +26,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): Omit<HttpPorts, "volumes" | "connectToRegion" | "progressive" | "autoscaler"> {
+): Omit<HttpPorts, "volumes" | "csi" | "connectToRegion" | "progressive" | "autoscaler"> {
   const { consensus, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: statePort(server, machine),

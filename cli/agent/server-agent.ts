@@ -6,6 +6,7 @@ import type { AuditLog } from "#server/audit";
 import type { BackupSchedule } from "#server/backup";
 import type { HttpServer } from "#server/http";
 import type { DiskRelay } from "#server/nodes";
+import type { Csi } from "#server/csi";
 import type { HostVolumes } from "#server/volumes";
 import { openAudit } from "./audit-part.ts";
 import { openAutoscaler } from "./autoscaler-part.ts";
@@ -25,7 +26,7 @@ import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
 import { openTimelines } from "./timelines-part.ts";
-import { openVolumes } from "./volumes-part.ts";
+import { openCsi, openVolumes } from "./volumes-part.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
 import { ConsulReaper } from "./consul-reaper.ts";
@@ -42,6 +43,7 @@ interface Parts {
   rpc?: RpcPart;
   http?: HttpServer;
   volumes?: HostVolumes;
+  csi?: Csi;
   timelines?: Disposable;
   progressive?: Disposable;
   autoscaler?: Disposable;
@@ -103,6 +105,7 @@ async function startParts(
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   if (parts.audit) server.auditRolloutsWith(new RolloutAudit(parts.audit, ports));
   parts.volumes = openVolumes(server, ports.clients, machine);
+  parts.csi = openCsi(server, ports.clients, machine);
   parts.timelines = openTimelines(options, server, ports.clients, machine);
   const progressive = (parts.progressive = openProgressive(options, server, ports.clients, machine));
   const autoscaler = (parts.autoscaler = openAutoscaler(options, server, ports.clients, machine));
@@ -113,6 +116,7 @@ async function startParts(
     progressive,
     autoscaler,
     volumes: parts.volumes,
+    csi: parts.csi,
     audit: parts.audit,
   });
   parts.http = http;
@@ -231,6 +235,7 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.link?.close();
   await parts.dns?.close();
   parts.volumes?.close();
+  parts.csi?.lead(false);
   parts.timelines?.[Symbol.dispose]();
   parts.progressive?.[Symbol.dispose]();
   parts.autoscaler?.[Symbol.dispose]();

@@ -8,6 +8,7 @@ export interface ApiRequest {
   /** Holds the escaped path with its query. */
   readonly path: string;
   readonly body?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface ApiResponse {
@@ -54,11 +55,16 @@ export class ApiClient {
   /** Calls an endpoint. If the status is 400 or above, the result is a failure with the text of the response. */
   async call(
     name: EndpointName,
-    options: { params?: Query; query?: Query; body?: string | undefined } = {},
+    options: { params?: Query; query?: Query; body?: string | undefined } & Pick<ApiRequest, "headers"> = {},
   ): Promise<Result<ApiResponse>> {
     const endpoint = endpoints[name];
     const path = this.pathOf(name, options);
-    const sent = await this.#transport.send({ method: endpoint.methods[0], path, body: options.body });
+    const sent = await this.#transport.send({
+      method: endpoint.methods[0],
+      path,
+      body: options.body,
+      ...(options.headers && { headers: options.headers }),
+    });
     if (!sent.ok) return sent;
     return sent.value.status < 400 ? sent : { ok: false, failure: failureOfResponse(sent.value) };
   }

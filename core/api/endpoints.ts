@@ -18,7 +18,7 @@ import { clusterEndpoints } from "./cluster-endpoints.ts";
 import { diagnosisEndpoints } from "./diagnosis-endpoints.ts";
 import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
-import { notBuiltEndpoints } from "./not-built-endpoints.ts";
+import { csiEndpoints } from "./csi-endpoints.ts";
 import { parseBool, type QueryText } from "./query.ts";
 import { progressiveEndpoints } from "./progressive-endpoints.ts";
 import { scalingEndpoints } from "./scaling-endpoints.ts";
@@ -44,7 +44,7 @@ const READ_OR_WRITE: readonly Method[] = ["GET", "PUT", "POST"];
 
 /** Lists every endpoint. Routing, access checks, help and documentation are derived from this table. */
 export const endpoints = {
-  ...notBuiltEndpoints,
+  ...csiEndpoints,
   ...regionEndpoints,
   "jobs.list": {
     methods: READ,

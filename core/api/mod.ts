@@ -16,7 +16,7 @@ export {
 export { diagnosisContentType, type DiagnosisName, diagnosisParameters, isDiagnosis } from "./diagnosis-endpoints.ts";
 export type { Endpoint } from "./endpoint.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
-export { notBuiltEndpoints } from "./not-built-endpoints.ts";
+export { CSI_SECRETS_HEADER } from "./csi-endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";
 export { type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";

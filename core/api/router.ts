@@ -88,8 +88,9 @@ function compile(): readonly Pattern[] {
   const none = new Map<string, EndpointName>();
   const others = [
     ...enterpriseRoutes.map((path) => patternOf(path, none, "enterprise")),
-    // Nomad's API answers unknown routes of the keyring as if the method was wrong.
+    // Nomad's API answers unknown routes of the keyring and of CSI volumes as if the method was wrong.
     patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
+    patternOf("/v1/volume/csi/:id/:rest+", none, "endpoint"),
   ];
   return [...built, ...others].toSorted(
     (left, right) => right.prefixLength - left.prefixLength || right.weight - left.weight,

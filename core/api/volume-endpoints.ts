@@ -18,6 +18,7 @@ export const volumeEndpoints = {
     query: {
       type: { type: "text", help: "`host` or `csi`" },
       node_id: { type: "text", help: "only the volumes of this node" },
+      plugin_id: { type: "text", help: "only the CSI volumes of this plugin" },
       node_pool: { type: "text", help: "only the volumes in this node pool" },
     },
     help: "lists volumes",

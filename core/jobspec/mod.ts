@@ -27,5 +27,6 @@ export { listed } from "./problems.ts";
 export { job as jobBlock } from "./schema-job.ts";
 export { type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";
-export { csiNotBuilt, parseVolumeFile, volumeSpecFaults } from "./volume-spec.ts";
+export { csiVolumeFaults } from "./csi-spec.ts";
+export { parseVolumeFile, type VolumeFile, volumeSpecFaults } from "./volume-spec.ts";
 export { preferNativeMesh } from "./mesh-provider.ts";

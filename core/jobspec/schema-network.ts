@@ -38,7 +38,7 @@ export const network = block(NetworkResource, "mode device cidr ip hostname mbit
   finish: splitPorts,
 });
 
-const mountOptions = block(CSIMountOptions, "fs_type mount_flags");
+export const mountOptions = block(CSIMountOptions, "fs_type mount_flags");
 
 export const volume = block(VolumeRequest, "type source read_only sticky per_alloc access_mode attachment_mode", {
   label: "name",

@@ -9,12 +9,22 @@ test.each([
 ])("a volume file has sizes, parameters and constraints (%#)", (text) => {
   const constraints = [{ lTarget: "${meta.disk}", operand: "=", rTarget: "ssd" }];
   expect(parseVolumeFile(text, "stdin")).toMatchObject({
-    value: { requestedCapacityMinBytes: 2 ** 41, parameters: { uid: "7" }, constraints },
+    value: { volume: { requestedCapacityMinBytes: 2 ** 41, parameters: { uid: "7" }, constraints } },
   });
 });
 
 test.each([
-  ['type = "csi"\nmount_options {}', "does not support CSI"],
+  'type = "csi"\ncapacity_max = "1GiB"\nsecrets { key = "s" }\ntopology_request {\npreferred {\ntopology {\nsegments = { "a.io/zone" = "z" }\n}\n}\n}',
+  '{"type": "csi", "capacity_max": "1GiB", "secrets": {"key": "s"}, "topology_request": {"preferred": {"topology": [{"segments": {"a.io/zone": "z"}}]}}}',
+])("the file of a CSI volume has sizes, secrets and topologies (%#)", (text) => {
+  const requestedTopologies = { required: null, preferred: [{ segments: { "a.io/zone": "z" } }] };
+  expect(parseVolumeFile(text, "stdin")).toMatchObject({
+    value: { type: "csi", volume: { requestedCapacityMax: 2 ** 30, secrets: { key: "s" }, requestedTopologies } },
+  });
+});
+
+test.each([
+  ['type = "csi"\nhost_path = "/srv"', "host_path"],
   ['name = "data"', 'must contain type = "host"'],
   ['type = "host"\ncapacity = "lots"', "volume.hcl line 2"],
 ])("the file %j is refused", (text, reason) => {

@@ -1,10 +1,10 @@
 /** Reads and checks the specification of a dynamic host volume. Its `constraint` blocks are those of job files. */
 import { err, ok, type Result } from "#core/base";
 import { Diagnostics, emptyScope, Evaluator, hasErrors, parseHcl1, renderDiagnostic } from "#core/hcl";
-import { hostAccessModes, HostVolume, HostVolumeCapability } from "#core/model";
+import { CSIVolume, hostAccessModes, HostVolume, HostVolumeCapability } from "#core/model";
 import { storedForm } from "#core/schema";
-import { parseBytes } from "#core/values";
-import { block, type Draft, type Extras, list, type Report, texts } from "./block.ts";
+import { block, type BlockSpec, type Draft, type Extras, list, type Report, texts } from "./block.ts";
+import { csiVolumeFile, sizesOf } from "./csi-spec.ts";
 import { decodeBlock } from "./decode.ts";
 import { type Problems, quoted, when } from "./problems.ts";
 import { constraint } from "./schema-placement.ts";
@@ -36,34 +36,34 @@ const volumeFile = block(HostVolume, "id name namespace plugin_id node_id node_p
 });
 
 function finishVolume(draft: Draft, extras: Extras, report: Report): Draft {
-  const result: Draft = { ...draft, type: extras["type"] };
-  if (extras["type"] !== "host") report("Invalid volume type", 'The file must contain type = "host".', "type");
-  for (const [name, field] of sizeFields) {
-    const text = extras[name];
-    if (typeof text !== "string") continue;
-    result[field] = parseBytes(text);
-    if (result[field] === undefined) report("Invalid size", `${quoted(text)} is not a size such as "10GiB".`, name);
-  }
-  return result;
+  if (extras["type"] !== "host")
+    report("Invalid volume type", 'The file must contain type = "host" or type = "csi".', "type");
+  return { ...draft, ...sizesOf(sizeFields, extras, report), type: extras["type"] };
 }
 
-/** Reads a volume file in HCL or its JSON form. Fails with `not_built` if it describes a CSI volume. */
-export function parseVolumeFile(text: string, file: string): Result<HostVolume> {
+export type VolumeFile =
+  | { readonly type: "host"; readonly volume: HostVolume }
+  | { readonly type: "csi"; readonly volume: CSIVolume };
+
+/** Reads a volume file in HCL or its JSON form. */
+export function parseVolumeFile(text: string, file: string): Result<VolumeFile> {
   const { body, source, diagnostics: syntax } = parseHcl1(text, file);
   if (hasErrors(syntax)) return err("invalid", syntax.map(renderDiagnostic).join("\n"));
-  const diagnostics = new Diagnostics(source);
   const span = { start: 0, end: 0 };
   const root = { type: "volume", typeSpan: span, labels: [], body, scope: emptyScope, span };
-  const draft = decodeBlock(volumeFile, root, new Evaluator(source, { diagnostics }), []);
-  if (draft["type"] === "csi") return csiNotBuilt();
+  const decode = (spec: BlockSpec) => {
+    const diagnostics = new Diagnostics(source);
+    return { diagnostics, draft: decodeBlock(spec, root, new Evaluator(source, { diagnostics }), []) };
+  };
+  const asHost = decode(volumeFile);
+  const isCsi = asHost.draft["type"] === "csi";
+  const { draft, diagnostics } = isCsi ? decode(csiVolumeFile) : asHost;
   if (diagnostics.hasErrors) return err("invalid", diagnostics.sorted().map(renderDiagnostic).join("\n"));
-  return ok(storedForm(HostVolume, draft as never));
-}
-
-export function csiNotBuilt(): ReturnType<typeof err> {
-  return err("not_built", "this version does not support CSI volumes yet", {
-    hint: "use a host volume; `drover volume init` writes an example",
-  });
+  return ok(
+    isCsi
+      ? { type: "csi", volume: storedForm(CSIVolume, draft as never) }
+      : { type: "host", volume: storedForm(HostVolume, draft as never) },
+  );
 }
 
 export function volumeSpecFaults(volume: HostVolume): Problems {

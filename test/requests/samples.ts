@@ -141,6 +141,18 @@ export const bodies: readonly (readonly [RegExp, (id: string, name: string) => o
   [/^search\./, (id) => ({ Context: "jobs", Prefix: id, Text: id })],
   [/^variable\./, () => ({ Items: { a: "b" } })],
   [/^volume\./, (_, name) => ({ Volume: { Name: name, PluginID: "mkdir" } })],
+  [
+    /^csi\.(?:register|create)/,
+    (id) => ({
+      Volumes: [
+        {
+          ID: id,
+          PluginID: "disks",
+          RequestedCapabilities: [{ AccessMode: "single-node-writer", AttachmentMode: "file-system" }],
+        },
+      ],
+    }),
+  ],
   [/^quota\./, (id) => ({ Name: id, Limits: [{ Region: "global", RegionLimit: { CPU: 1000 } }] })],
   [
     /^admission\./,

@@ -31,6 +31,7 @@ import type { NodeChanges, NodePools } from "#server/nodes";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
+import type { Csi } from "#server/csi";
 import type { HostVolumes } from "#server/volumes";
 import type { Schedulers } from "#server/worker";
 import type { YieldQueue } from "./json-list.ts";
@@ -153,6 +154,7 @@ export interface HttpPorts {
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
   readonly volumes: HostVolumes;
+  readonly csi: Csi;
   readonly sharedRules: SharedRulesPort;
   readonly signIn: SignIn;
   readonly tokens: Tokens;

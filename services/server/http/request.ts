@@ -36,6 +36,8 @@ export interface ApiRequest {
   readonly sees?: (namespace: string) => boolean;
   /** The id and the secret of a node that makes the request for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
+  /** The value of the header with secrets for a CSI plugin. */
+  readonly csiSecrets?: string | undefined;
   /** The details that the audit log records for this action. A handler may add to them, but never a secret. */
   readonly auditDetails?: Record<string, string>;
   /**

@@ -148,6 +148,13 @@ describe.concurrent("tokens", () => {
     expect(await state()).toEqual(before);
   });
 
+  test("CVE-2024-10975: a CSI volume in the body cannot name another namespace", async () => {
+    const token = await tokenWith(...policiesFor(IN_NAMESPACE, "default"), ruleFor("plugin:read"));
+    const register = async (Namespace: string) =>
+      (await ask(token, "PUT volumes", { Volumes: [{ Namespace }] })).status;
+    expect([await register("default"), await register("team")]).toEqual([500, 403]);
+  });
+
   test.each(["expires", "is deleted"])(
     "CVE-2022-3867: events, logs, commands and blocking queries end when their token %s",
     async (end) => {

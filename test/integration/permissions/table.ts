@@ -205,6 +205,7 @@ const servicesAndVariables = [
   row("DELETE /v1/var/app/<newVariable>", "variables:destroy"),
 ];
 
+const WRITE_CSI = "csi-write-volume + plugin:read";
 const volumes = [
   ...list("GET /v1/volumes?type=host", "host-volume-read", "<volume>"),
   ...["create", ""].map((verb) =>
@@ -221,14 +222,21 @@ const volumes = [
   // This row is not `byId`, because such rows are also tried with the wrong namespace. That request would reach the
   // log, since only the state machine notices that the claim is missing. attacks.test.ts covers that case.
   row("DELETE /v1/volumes/claim/<newClaim>", "host-volume-delete"),
-  row("GET /v1/volumes?type=csi", "csi-list-volume csi-read-volume", { answers: /^(200 \[\]|501)/ }),
-  notBuilt("GET /v1/volume/csi/disk", "csi-read-volume"),
-  notBuilt("WRITE,DELETE /v1/volume/csi/disk", "csi-write-volume"),
-  // Nomad also asks for `plugin:read` here. Add it when the endpoint is built.
-  notBuilt("GET /v1/volumes/external", "csi-list-volume"),
-  notBuilt("GET /v1/volumes/snapshot", "csi-list-volume"),
-  notBuilt("WRITE,DELETE /v1/volumes/snapshot", "csi-write-volume"),
-  notBuilt("WRITE /v1/volumes", "csi-write-volume"),
+  // The region has no CSI plugin, so an allowed caller is told that the plugin or the volume is missing.
+  row("GET /v1/volumes?type=csi", "csi-list-volume csi-read-volume"),
+  row("GET /v1/volume/csi/disk", "csi-read-volume csi-mount-volume", { answers: /^404 volume not found/ }),
+  ...["/v1/volumes", "/v1/volume/csi/disk", "/v1/volume/csi/disk/create"].map((path) =>
+    row(`WRITE ${path}`, WRITE_CSI, { body: { Volumes: [{ ID: "disk" }] }, answers: /^500 validation/ }),
+  ),
+  row("DELETE /v1/volume/csi/disk", "csi-write-volume", { answers: /^500 volume not found/ }),
+  row("DELETE /v1/volume/csi/disk/delete", WRITE_CSI, { answers: /^500 volume not found/ }),
+  row("DELETE /v1/volume/csi/disk/detach?node=<node>", WRITE_CSI, { answers: /^500 no such volume/ }),
+  ...["external", "snapshot"].map((path) =>
+    row(`GET /v1/volumes/${path}`, "csi-list-volume csi-read-volume + plugin:read", { answers: /^500 no such plugin/ }),
+  ),
+  row("WRITE /v1/volumes/snapshot", WRITE_CSI, { body: {} }),
+  row("DELETE /v1/volumes/snapshot", WRITE_CSI, { answers: /^500 1 error occurred/ }),
+  row("POST /v1/volumes/attach", "is:node-secret", { body: {}, answers: /^400 / }),
   row("GET /v1/plugins?type=csi", "plugin:list"),
   row("GET /v1/plugin/csi/disk", "plugin:read", { answers: /^404 plugin not found/ }),
 ];
@@ -331,6 +339,8 @@ function search(Context: string, needs: string, Prefix: string): Row {
 const eventsAndSearches = [
   ...events("Job Allocation Evaluation Deployment Service", "read-job"),
   ...events("HostVolume", "host-volume-read"),
+  ...events("CSIVolume", "csi-read-volume"),
+  ...events("CSIPlugin", "plugin:read"),
   ...events("Node", "node:read"),
   ...events("Job&topic=Node", "read-job + node:read"),
   ...events("NodePool ACLToken ACLPolicy ACLRole ACLAuthMethod ACLBindingRule", MANAGEMENT),

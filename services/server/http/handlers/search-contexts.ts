@@ -83,9 +83,6 @@ function* termsOf({ namespace, id, name, taskGroups }: Job, permissions: Permiss
   }
 }
 
-/** This version refuses to create CSI volumes and plugins, so there are none to find. */
-const none = (): Candidate[] => [];
-
 export const searchContexts: ReadonlyMap<string, SearchContext> = new Map(
   Object.entries<SearchContext>({
     allocs: { table: "allocs", hasUuids: true, hasNames: true, isOpen: needs("read-job"), candidates: allocationsOf },
@@ -127,8 +124,17 @@ export const searchContexts: ReadonlyMap<string, SearchContext> = new Map(
       isOpen: needs("read-job"),
       candidates: ({ deployments }, prefix) => deployments.clone().values(prefix),
     },
-    plugins: { hasNames: true, isOpen: (permissions) => permissions.inRegion("plugin:list"), candidates: none },
-    volumes: { isOpen: needs("csi-list-volume", "csi-read-volume"), candidates: none },
+    plugins: {
+      table: "csi_plugins",
+      hasNames: true,
+      isOpen: (permissions) => permissions.inRegion("plugin:list"),
+      candidates: ({ csi }, prefix) => mapped(csi.plugins.rows.clone().values(prefix), ({ id }) => named({ name: id })),
+    },
+    volumes: {
+      table: "csi_volumes",
+      isOpen: needs("csi-list-volume", "csi-read-volume"),
+      candidates: ({ csi }, ...where) => rowsIn(csi.volumes, ...where),
+    },
     scaling_policy: {
       table: "jobs",
       isOpen: needs("list-scaling-policies", "read-job"),

@@ -31,7 +31,7 @@ import { meshProxyHandlers } from "./mesh-proxies.ts";
 import { multiregionHandlers } from "./multiregion.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
-import { notBuiltHandlers } from "./not-built.ts";
+import { csiHandlers } from "./csi.ts";
 import { openApiHandlers } from "./openapi.ts";
 import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
@@ -51,7 +51,7 @@ import { volumeHandlers } from "./volumes.ts";
 
 /** The handlers of all endpoints. If one is missing, this does not compile. */
 export const handlers: Handlers = {
-  ...notBuiltHandlers,
+  ...csiHandlers,
   ...jobReads,
   ...jobStatuses,
   ...jobParts,

@@ -4,10 +4,10 @@ import { HostVolume, HostVolumeClaim, HostVolumeRequest, HostVolumeResponse, Hos
 import { readAllocationStub, type Store, volumeUsers, watchKey } from "#core/store";
 import { encodeJson, encodeValue } from "#core/wire";
 import { namespacedRows } from "../pages.ts";
-import { indexHeaders } from "../read.ts";
 import { failed, json, text, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { namespaceAt } from "../stubs.ts";
+import { listCsiPlugins, listCsiVolumes, readPlugin } from "./csi-reads.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
 
 const idOf = (request: ApiRequest): string => (request.params["id"] ?? "").toLowerCase();
@@ -46,8 +46,7 @@ const listHostVolumes: Handler = (request, ports) =>
 const list: Handler = (request, ports) => {
   const type = request.query("type") ?? "";
   if (type === "host") return listHostVolumes(request, ports);
-  // This version refuses to create CSI volumes, so there are none.
-  if (type === "csi") return json("[]", indexHeaders(0, ports));
+  if (type === "csi") return listCsiVolumes(request, ports);
   return type === "" ? json("[]") : text("resource not found", 404);
 };
 
@@ -108,10 +107,9 @@ const deleteClaim: Handler = async (request, ports) => {
     : failed(deleted.failure);
 };
 
-/** Lists the CSI plugins. The list is always empty, because this version cannot run them. */
 const listPlugins: Handler = (request, ports) => {
   const type = request.query("type") ?? "";
-  if (type === "csi") return json("[]", indexHeaders(1, ports));
+  if (type === "csi") return listCsiPlugins(request, ports);
   return type === "" ? json("[]") : { kind: "empty", status: 200 };
 };
 
@@ -132,5 +130,5 @@ export const volumeHandlers = {
   "claims.list": listClaims,
   "claim.delete": deleteClaim,
   "plugins.list": listPlugins,
-  "plugin.read": (_, ports) => text("plugin not found", 404, indexHeaders(0, ports)),
+  "plugin.read": readPlugin,
 } satisfies Partial<Handlers>;

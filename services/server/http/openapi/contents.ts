@@ -1,4 +1,4 @@
-import type { Endpoint, EndpointName, notBuiltEndpoints } from "#core/api";
+import type { Endpoint, EndpointName } from "#core/api";
 import * as model from "#core/model";
 import type { Struct } from "#core/schema";
 import { PauseBody, RestartBody, SignalBody } from "../handlers/allocation-actions.ts";
@@ -59,7 +59,7 @@ const stored = (noun: Struct): Contents => ({ body: noun, answer: noun });
  * The contents of all endpoints. If one is missing, this does not compile. Endpoints that only refuse, redirect or serve
  * web pages are `hidden`. The tests compare real answers with this table.
  */
-export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBuiltEndpoints>, Contents | "hidden">> = {
+export const contents: Readonly<Record<EndpointName, Contents | "hidden">> = {
   "jobs.list": { page: model.JobListStub },
   "jobs.register": { body: withJob(RegisterBody), ...registered },
   "jobs.parse": { body: ParseBody, answer: answers.parsedJob },
@@ -187,7 +187,11 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "variable.put": stored(model.Variable),
   "variable.delete": { emptyStatus: 204 },
 
-  "volumes.list": { page: model.HostVolumeStub },
+  // With `type=csi`, the rows are those of CSI volumes.
+  "volumes.list": {
+    page: model.HostVolumeStub,
+    answer: { list: { anyOf: [model.HostVolumeStub, model.CSIVolListStub] } },
+  },
   "volume.create": volumeWrite,
   "volume.create.short": volumeWrite,
   "volume.register": volumeWrite,
@@ -197,8 +201,20 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "claims.list": { page: model.HostVolumeClaim },
   "claim.delete": {},
   // An unknown type of plugin gets an empty answer that is not JSON.
-  "plugins.list": { answer: { list: object }, rawAnswer: ["application/octet-stream"] },
-  "plugin.read": { answer: object },
+  "plugins.list": { answer: { list: model.CSIPluginListStub }, rawAnswer: ["application/octet-stream"] },
+  "plugin.read": { answer: model.CSIPlugin },
+  "csi.register": stored(model.CSIVolumes),
+  "csi.register.list": stored(model.CSIVolumes),
+  "csi.create": stored(model.CSIVolumes),
+  "csi.read": { answer: model.CSIVolume },
+  "csi.deregister": {},
+  "csi.delete": {},
+  "csi.detach": {},
+  "csi.external": { answer: model.CSIExternalVolumes },
+  "csi.snapshots.list": { answer: model.CSISnapshots },
+  "csi.snapshots.create": stored(model.CSISnapshots),
+  "csi.snapshots.delete": {},
+  "csi.claim": { body: model.CsiClaimRequest, answer: model.CsiGrant },
 
   "namespaces.list": { page: model.Namespace },
   "namespace.create": { body: model.Namespace },

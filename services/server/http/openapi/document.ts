@@ -160,7 +160,7 @@ function queryParameter(name: string, type: keyof typeof types, description: str
 
 function responsesOf({ kind }: Endpoint, row: Contents, schemas: Schemas): Record<string, Response> {
   if (kind === "websocket") return { 101: { description: "The connection has become a WebSocket." } };
-  const shape = row.page ? { list: row.page } : row.answer;
+  const shape = row.answer ?? (row.page && { list: row.page });
   const content = {
     ...rawContent(row.rawAnswer),
     ...(shape && { [JSON_TYPE]: { schema: schemas.of(shape, "answer") } }),

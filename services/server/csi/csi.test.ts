@@ -1,0 +1,272 @@
+import { describe, expect, test } from "vitest";
+import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
+import { persist, restore, stateHash } from "#core/fsm";
+import {
+  type CSIControllerInfo,
+  CSIInfo,
+  type CSINodeInfo,
+  CSIVolume,
+  type Job,
+  type Node,
+  VolumeRequest,
+} from "#core/model";
+import { checkPlan, roomGainOf } from "#core/pipeline";
+import { CsiAnswer, type CsiCall } from "#core/rpc";
+import { empty } from "#core/schema";
+import { csiPluginSummary } from "#core/store";
+import { ManualTime } from "#test/clients";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { Csi } from "./csi.ts";
+
+const quiet: Logger = { log: () => undefined, child: () => quiet };
+const modes = ["single-node-writer", "multi-node-single-writer", "multi-node-multi-writer"];
+
+function pluginNode(number: number, { attaches = true, maxVolumes = 0, healthy = true } = {}): Node {
+  const nodeInfo = {
+    id: `n${number}`,
+    maxVolumes,
+    accessibleTopology: { segments: { zone: `z${number}`, os: "linux" } },
+  } as unknown as CSINodeInfo;
+  const controllerInfo = { supportsAttachDetach: true } as CSIControllerInfo;
+  const info = empty(CSIInfo, { pluginId: "disks", healthy });
+  return sampleNode(number, {
+    csiNodePlugins: { disks: { ...info, nodeInfo } },
+    csiControllerPlugins: attaches ? { disks: { ...info, controllerInfo } } : {},
+  });
+}
+
+function jobWith(id: string, request: Partial<VolumeRequest> = {}, count = 1, release = "1"): Job {
+  const data = empty(VolumeRequest, {
+    name: "data",
+    type: "csi",
+    source: "db",
+    accessMode: "single-node-writer",
+    attachmentMode: "file-system",
+    ...request,
+  });
+  return sampleJob({
+    id,
+    taskGroups: [sampleGroup({ count, update: null, tasks: [sampleTask({ env: { release } })], volumes: { data } })],
+  });
+}
+
+/** The real state machine, scheduler and CSI service, with nodes that answer as the test says. */
+class World {
+  readonly book;
+  readonly calls: string[] = [];
+  readonly #time = new ManualTime();
+  answer: (call: CsiCall) => Result<CsiAnswer> = () => ok(empty(CsiAnswer));
+  csi: Csi;
+
+  constructor(...nodes: Node[]) {
+    this.book = regionBook(nodes);
+    this.csi = this.#newLeader();
+  }
+
+  changeLeader(): void {
+    this.csi.lead(false);
+    this.csi = this.#newLeader();
+  }
+
+  #newLeader(): Csi {
+    const { book } = this;
+    const csi = new Csi({
+      store: () => book.store,
+      async propose(command) {
+        const { outcome, changes } = book.apply(command);
+        return outcome.ok ? ok({ index: changes.index }) : outcome;
+      },
+      isConnected: (nodeId) => book.store.nodes.get(nodeId)?.status === "ready",
+      askNode: async (_, call) => {
+        if (call.operation !== "validate") this.calls.push(`${call.operation} ${call.claim.externalNodeId}`);
+        return this.answer(call);
+      },
+      cipher: {
+        encrypt: async () => err("internal", "these volumes have no secrets"),
+        decrypt: async () => err("internal", "these volumes have no secrets"),
+      },
+      clock: this.#time,
+      timers: this.#time,
+      random: new Prng(1),
+      logger: quiet,
+    });
+    csi.lead(true);
+    return csi;
+  }
+
+  /** Lets a new leader find and do its work. */
+  async settle(): Promise<void> {
+    this.changeLeader();
+    await this.#time.pass(1);
+    await new Promise(setImmediate);
+  }
+
+  async register(id: string, known: Partial<CSIVolume> = {}): Promise<void> {
+    const requestedCapabilities = modes.map((accessMode) => ({ accessMode, attachmentMode: "file-system" }));
+    const volume = empty(CSIVolume, {
+      namespace: "default",
+      id,
+      pluginId: "disks",
+      externalId: `vol-${id}`,
+      requestedCapabilities,
+      ...known,
+    });
+    expect(await this.csi.volumes.put(volume, "register")).toMatchObject({ ok: true });
+  }
+
+  /** Runs a job, and returns its placement failures as JSON. */
+  run(job: Job): string {
+    this.book.register(job);
+    return JSON.stringify([...this.book.run({ jobId: job.id }).failures.values()]);
+  }
+
+  live(jobId: string): number[] {
+    return this.book.slots(jobId).filter((slot) => this.book.store.allocations.isLiveAt(slot));
+  }
+
+  nodeOf(slot: number): string {
+    const { nodes, allocations } = this.book.store;
+    return nodes.idAt(allocations.columns.node.get(slot));
+  }
+
+  /** Claims the volume for the live allocation of a job, and returns what it has to wait for. */
+  async claim(jobId: string): Promise<string> {
+    const [slot = -1] = this.live(jobId);
+    const grant = await this.csi.claims.grant(this.nodeOf(slot), {
+      allocId: this.book.store.allocations.idAt(slot),
+      name: "data",
+    });
+    return grant.ok ? grant.value.waitingFor : grant.failure.message;
+  }
+
+  /** Marks the node of a job as down, and replaces its allocation. Returns the id of the node. */
+  lose(jobId: string): string {
+    const nodeId = this.nodeOf(this.live(jobId)[0] ?? -1);
+    this.book.apply({
+      name: "nodeStatusUpdate",
+      payload: { nodeId, status: "down", event: null, evaluations: null, evaluatedIndex: 0 },
+    });
+    this.book.run({ jobId });
+    return nodeId;
+  }
+}
+
+describe("scheduling", () => {
+  test("a node needs a healthy plugin, a place in the topology and room for another volume", async () => {
+    const world = new World(
+      sampleNode(1),
+      pluginNode(2, { healthy: false }),
+      pluginNode(3),
+      pluginNode(4, { maxVolumes: 2 }),
+    );
+    const requestedTopologies = { required: [{ segments: { zone: "z4" } }], preferred: null };
+    for (const id of ["db[0]", "db[1]", "db[2]"]) await world.register(id, { requestedTopologies });
+    const failures = world.run(jobWith("a", { perAlloc: true }, 3));
+    expect(world.live("a").map((slot) => world.nodeOf(slot))).toEqual([sampleNode(4).id, sampleNode(4).id]);
+    for (const reason of [
+      "does not run on the node",
+      "is unhealthy",
+      "outside the topology of CSI volume db[2]",
+      "volumes of CSI plugin disks",
+    ])
+      expect(failures).toContain(reason);
+  });
+
+  test("a volume has one access mode at a time, and readers may join its single writer", async () => {
+    const world = new World(pluginNode(1), pluginNode(2));
+    await world.register("db");
+    const accessMode = "multi-node-single-writer";
+    expect([
+      world.run(jobWith("writer", { accessMode })),
+      world.run(jobWith("readers", { accessMode, readOnly: true }, 3)),
+    ]).toEqual(["[]", "[]"]);
+    await world.claim("writer");
+    expect(world.run(jobWith("second", { accessMode }))).toMatch(/claimed until allocation \w+ of job writer stops/);
+    expect(world.run(jobWith("other", { accessMode: "multi-node-multi-writer" }))).toContain("claimed until");
+  });
+
+  test("the plan applier refuses the second of two plans for one volume", async () => {
+    const world = new World(pluginNode(1), pluginNode(2));
+    await world.register("db");
+    world.book.register(jobWith("late"));
+    const plan = world.book.decide({ jobId: "late" });
+    expect(checkPlan(world.book.store, plan).taken).toHaveLength(1);
+    world.run(jobWith("early"));
+    expect([...checkPlan(world.book.store, plan).refused.values()]).toEqual([expect.stringContaining("CSI volume db")]);
+  });
+
+  test("the end of a volume's user makes room on all nodes", async () => {
+    const world = new World(pluginNode(1), pluginNode(2));
+    await world.register("db");
+    world.run(jobWith("a"));
+    const [slot = -1] = world.live("a");
+    world.book.report("complete", [slot]);
+    expect(
+      roomGainOf(world.book.store, { index: 1, rows: [], allocations: [{ slot, event: "client" }] })?.nodes.size,
+    ).toBe(2);
+  });
+});
+
+describe("claims", () => {
+  test("a new version gets the volume only after the old one has unmounted it and it is detached", async () => {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    world.run(jobWith("a"));
+    const old = world.live("a");
+    expect(await world.claim("a")).toBe("");
+    expect(world.run(jobWith("a", {}, 1, "2"))).toBe("[]");
+    await world.settle();
+    expect(await world.claim("a")).toContain("which is releasing it");
+    world.book.report("complete", old);
+    world.answer = ({ operation }) =>
+      operation === "detach" ? err("unavailable", "the controller has crashed") : ok(empty(CsiAnswer));
+    await world.settle();
+    expect(await world.claim("a")).toContain("the controller has crashed");
+    world.answer = () => ok(empty(CsiAnswer));
+    await world.settle();
+    expect(await world.claim("a")).toBe("");
+    expect(world.calls).toEqual(["attach n1", "unmount n1", "detach n1", "unmount n1", "detach n1", "attach n1"]);
+  });
+
+  test("a lost node keeps a volume that no controller can take away, until an operator detaches it", async () => {
+    const world = new World(pluginNode(1, { attaches: false }), pluginNode(2, { attaches: false }));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    const nodeId = world.lose("a");
+    await world.settle();
+    expect(await world.claim("a")).toContain(`drover volume detach 'db' ${nodeId.slice(0, 8)}`);
+    expect(await world.csi.claims.detach("default", "db", nodeId)).toMatchObject({ ok: true });
+    expect(await world.claim("a")).toBe("");
+  });
+
+  test("a node cannot claim for the allocation of another, and a volume in use cannot be removed or detached", async () => {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    const allocId = world.book.store.allocations.idAt(world.live("a")[0] ?? -1);
+    const { claims, volumes } = world.csi;
+    expect(await claims.grant(sampleNode(2).id, { allocId, name: "data" })).toMatchObject({
+      failure: { code: "denied" },
+    });
+    expect(await volumes.deregister("default", "db", true)).toMatchObject({
+      failure: { message: "volume in use: db" },
+    });
+    expect(await claims.detach("default", "db", sampleNode(1).id)).toMatchObject({
+      failure: { message: expect.stringContaining("still uses") },
+    });
+  });
+
+  test("volumes, claims and plugins survive a snapshot", async () => {
+    const world = new World(pluginNode(1), pluginNode(2, { healthy: false }));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    using file = persist(world.book.store);
+    const restored = orThrow(restore(file));
+    expect(stateHash(restored)).toEqual(stateHash(world.book.store));
+    expect(restored.csi.claims.size).toBe(1);
+    expect(csiPluginSummary(restored, "disks")).toMatchObject({ nodesHealthy: 1, nodesExpected: 2 });
+  });
+});

@@ -1,0 +1,2 @@
+/** Manages CSI volumes, their claims and their snapshots, together with the plugins on the nodes. */
+export { Csi } from "./csi.ts";
