@@ -51,7 +51,9 @@ function groupUsage(table, program, group) {
   const name = program + " " + group + " <subcommand>";
   const advice = "  `" + name + " -help` explains a subcommand and its options.";
   const hasOnlyGroups = entries.every(([word]) => Object.hasOwn(table.groups, prefix + word));
-  const rest = hasOnlyGroups ? " <subcommand> [options]" : " [options] [args]";
+  // Nomad's usage line for `volume` mentions no arguments.
+  const options = group === "volume" ? " [options]" : " [options] [args]";
+  const rest = hasOnlyGroups ? " <subcommand> [options]" : options;
   return "Usage: " + name + rest + "\n\n" + advice + "\n\nSubcommands:\n" + rows(entries) + "\n";
 }
 

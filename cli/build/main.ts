@@ -70,6 +70,7 @@ const groups: Readonly<Record<string, string>> = {
   var: "Interact with variables",
   volume: "Interact with volumes",
   "volume claim": "Interact with volume claims",
+  "volume snapshot": "Interact with volume snapshots",
 };
 
 interface Entry {

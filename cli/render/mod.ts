@@ -13,6 +13,6 @@ export { rolloutTable } from "./rollouts.ts";
 export { type Located, regionCell, regionHeader, regionNotes } from "./regions.ts";
 export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";
-export { nodeVolumeParts, taskVolumeParts } from "./volumes.ts";
+export { csiVolumeIds, nodeVolumeParts, taskVolumeParts } from "./volumes.ts";
 export { exactTime, tokenText } from "./tokens.ts";
 export { outageParts } from "./outages.ts";

@@ -3,6 +3,7 @@ import { product, type Result } from "#core/base";
 import {
   allocationTable,
   columns,
+  csiVolumeIds,
   keyValues,
   nodeDeviceParts,
   nodeVolumeParts,
@@ -118,7 +119,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   }
   const allocs = await context.api.list("node.allocations", Allocation, { params: { id: node.id } });
   if (!allocs.ok) return fail(context, "Error querying node allocations: ", allocs.failure);
-  const parts = [basics(node, context.program !== product.compatibleName)];
+  const parts = [basics(node, allocs.value, context.program !== product.compatibleName)];
   parts.push(...outageParts(outagesOf(node), context.nowMs()));
   if (!flags.bool("short"))
     parts.push(...details(node, allocs.value, flags.bool("verbose")), ...(await hostUsage(context, node)));
@@ -129,7 +130,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   return 0;
 }
 
-function basics(node: Node, hasNotes: boolean): string {
+function basics(node: Node, allocs: readonly Allocation[], hasNotes: boolean): string {
   const names = (map: Readonly<Record<string, unknown>> | null): string =>
     Object.keys(map ?? {})
       .sort((a, b) => (a < b ? -1 : 1))
@@ -151,7 +152,7 @@ function basics(node: Node, hasNotes: boolean): string {
     ["CSI Drivers", names(node.csiNodePlugins)],
     ["Host Volumes", names(node.hostVolumes)],
     ["Host Networks", names(node.hostNetworks)],
-    ["CSI Volumes", ""],
+    ["CSI Volumes", csiVolumeIds(allocs).join(",")],
     ["Drivers", healthy.map(([name]) => name).join(",")],
   ]);
 }

@@ -8,9 +8,9 @@ const READY_WITHIN_MS = 60_000;
 
 export const command: Command = {
   path: ["volume", "create"],
-  summary: "Create or update a volume with a plugin",
+  summary: "Create an external volume",
   usage: "[options] <input>",
-  help: "Chooses a node, creates a host volume there with a plugin, and waits until jobs can use it.\nThe input is a file, or - for the standard input. `volume init` writes an example.",
+  help: "Chooses a node, creates a host volume there with a plugin, and waits until jobs can use it.\nA CSI volume is created by its controller. To expand one, run the command again with a larger capacity_min.\nThe input is a file, or - for the standard input. `volume init` writes an example.",
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Does not wait until the volume is ready." },
@@ -24,11 +24,16 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   const path = args[0];
   if (path === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <input>");
-  const volume = await sendVolume(context, path, "volume.create");
-  if (!volume.ok) return fail(context, "", volume.failure);
-  const { name, id, createIndex } = volume.value;
+  const sent = await sendVolume(context, path, "create");
+  if (!sent.ok) return fail(context, "", sent.failure);
+  const { type, volume } = sent.value;
+  if (type === "csi") {
+    io.out(`Created external volume ${volume.externalId} with ID ${volume.id}\n`);
+    return 0;
+  }
+  const { name, id, createIndex } = volume;
   io.out(`==> ${createIndex === 0 ? "Created" : "Updated"} host volume ${name} with ID ${id}\n`);
-  return flags.bool("detach") ? 0 : monitor(context, volume.value);
+  return flags.bool("detach") ? 0 : monitor(context, volume);
 }
 
 async function monitor(context: Context, { namespace, id, name, nodeId }: HostVolume): Promise<number> {

@@ -1,15 +1,17 @@
 import { failure, isUuid, ok, product } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { findVolume, noVolume, typeFlag, typeOf } from "./find.ts";
+import { findCsiVolume, secretFlag, secretHeaders } from "./csi.ts";
+import { findVolume, typeFlag, typeOf } from "./find.ts";
 
 export const command: Command = {
   path: ["volume", "delete"],
   summary: "Delete a volume",
   usage: "[options] <volume>",
-  help: "Deletes a host volume that no allocation uses. Give its id, the beginning of its id, or its name.\nThe data of a created volume is destroyed. The data of a registered one stays on its node.",
+  help: "Deletes a volume that no allocation uses. Give its id, the beginning of its id, or its name.\nThe data of a CSI volume or a created host volume is destroyed. That of a registered host volume stays on its node.",
   usesApi: true,
   flags: [
-    { name: "force", type: "bool", help: "Forgets the volume even if its node is gone or its plugin fails." },
+    { name: "force", type: "bool", help: "Forgets a host volume even if its node is gone or its plugin fails." },
+    secretFlag,
     typeFlag,
   ],
   run,
@@ -23,13 +25,20 @@ async function run(context: Context): Promise<number> {
   if (!type.ok) return fail(context, "", type.failure);
   // In Nomad's command, the type defaults to CSI. Drover keeps that default when it is invoked as `nomad`, so that a
   // script that means a CSI volume cannot destroy a host volume.
-  if (type.value === "csi" || (type.value === "" && program === product.compatibleName)) {
-    const hint = "this version has only host volumes; use -type host";
-    return fail(
-      context,
-      "Could not find existing CSI volume to delete: ",
-      failure("not_found", noVolume(wanted), { hint }),
-    );
+  if (type.value === "csi" || (type.value === "" && program === product.compatibleName))
+    return deleteCsi(context, wanted);
+  if (type.value === "") {
+    const csi = await findCsiVolume(context, wanted);
+    if (csi.ok && csi.value.id === wanted) {
+      if (!(await findVolume(context, wanted)).ok) return deleteCsi(context, wanted);
+      return fail(
+        context,
+        "",
+        failure("invalid", `${JSON.stringify(wanted)} names both a host volume and a CSI volume`, {
+          hint: "choose one with -type",
+        }),
+      );
+    }
   }
   const isExact = isUuid(wanted) && context.namespace !== "*";
   const volume = isExact ? ok({ id: wanted, namespace: undefined }) : await findVolume(context, wanted);
@@ -41,5 +50,17 @@ async function run(context: Context): Promise<number> {
   });
   if (!answer.ok) return fail(context, "Error deleting volume: ", answer.failure);
   io.out(`Successfully deleted volume ${JSON.stringify(id)}!\n`);
+  return 0;
+}
+
+async function deleteCsi(context: Context, wanted: string): Promise<number> {
+  const volume = await findCsiVolume(context, wanted);
+  if (!volume.ok) return fail(context, "Could not find existing CSI volume to delete: ", volume.failure);
+  const [{ id, namespace }, headers] = [volume.value, secretHeaders(context)];
+  const answer = headers.ok
+    ? await context.api.call("csi.delete", { params: { id }, query: { namespace }, headers: headers.value })
+    : headers;
+  if (!answer.ok) return fail(context, "Error deleting volume: ", answer.failure);
+  context.io.out(`Successfully deleted volume ${JSON.stringify(id)}!\n`);
   return 0;
 }

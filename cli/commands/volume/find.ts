@@ -7,14 +7,14 @@ export const typeFlag: Flag = {
   name: "type",
   type: "text",
   value: "type",
-  help: "The type of volume. This version has only host volumes.",
+  help: "The type of volume: host or csi.",
 };
 
 /** Returns the value of `-type`, or an empty string if there is none. */
 export function typeOf({ flags }: Context): Result<"" | "host" | "csi"> {
   const type = flags.text("type") ?? "";
   if (type === "" || type === "host" || type === "csi") return ok(type);
-  return err("invalid", `No such volume type ${JSON.stringify(type)}`, { hint: "use -type host" });
+  return err("invalid", `No such volume type ${JSON.stringify(type)}`, { hint: "use -type host or -type csi" });
 }
 
 export function noVolume(wanted: string): string {

@@ -1,6 +1,6 @@
 import { err, failureOf, ok, type Result } from "#core/base";
-import { parseVolumeFile } from "#core/jobspec";
-import { type HostVolume, HostVolumeRequest, HostVolumeResponse } from "#core/model";
+import { parseVolumeFile, type VolumeFile } from "#core/jobspec";
+import { type CSIVolume, CSIVolumes, type HostVolume, HostVolumeRequest, HostVolumeResponse } from "#core/model";
 import { encodeJson } from "#core/wire";
 import { type Context, type Flag, readTextFile } from "#cli/shell";
 
@@ -13,18 +13,39 @@ export const sendFlags: readonly Flag[] = [
 export async function sendVolume(
   context: Context,
   path: string,
-  endpoint: "volume.create" | "volume.register",
-): Promise<Result<HostVolume>> {
-  const { api, flags, io } = context;
-  const text = path === "-" ? ok(await io.readAll()) : readFile(path);
+  verb: "create" | "register",
+): Promise<Result<VolumeFile>> {
+  const text = path === "-" ? ok(await context.io.readAll()) : readFile(path);
   const parsed = text.ok ? parseVolumeFile(text.value, path === "-" ? "stdin" : path) : text;
   if (!parsed.ok) return parsed;
-  const volume = { ...parsed.value, id: flags.text("id") ?? parsed.value.id };
-  const body = encodeJson(HostVolumeRequest, { volume, policyOverride: flags.bool("policy-override") });
-  const answer = await api.read(endpoint, HostVolumeResponse, { body });
-  if (answer.ok) return ok(answer.value.volume);
+  const file = parsed.value;
+  const id = context.flags.text("id") ?? file.volume.id;
+  const answer = await (file.type === "host"
+    ? sendHost(context, { ...file.volume, id }, verb)
+    : sendCsi(context, { ...file.volume, id }, verb));
+  if (answer.ok) return answer;
   const { code, message, hint } = answer.failure;
-  return err(code, `Error ${endpoint === "volume.create" ? "creating" : "registering"} volume: ${message}`, { hint });
+  return err(code, `Error ${verb === "create" ? "creating" : "registering"} volume: ${message}`, { hint });
+}
+
+async function sendHost(
+  { api, flags }: Context,
+  volume: HostVolume,
+  verb: "create" | "register",
+): Promise<Result<VolumeFile>> {
+  const body = encodeJson(HostVolumeRequest, { volume, policyOverride: flags.bool("policy-override") });
+  const answer = await api.read(`volume.${verb}`, HostVolumeResponse, { body });
+  return answer.ok ? ok({ type: "host", volume: answer.value.volume }) : answer;
+}
+
+async function sendCsi({ api }: Context, volume: CSIVolume, verb: "create" | "register"): Promise<Result<VolumeFile>> {
+  const body = encodeJson(CSIVolumes, { volumes: [volume], warnings: "" });
+  const answer = await api.read(`csi.${verb}`, CSIVolumes, {
+    params: { id: volume.id },
+    query: { namespace: volume.namespace || undefined },
+    body,
+  });
+  return answer.ok ? ok({ type: "csi", volume: answer.value.volumes?.[0] ?? volume }) : answer;
 }
 
 function readFile(path: string): Result<string> {

@@ -1,4 +1,4 @@
-import { failure, product } from "#core/base";
+import { product } from "#core/base";
 import { HostVolume, HostVolumeStub } from "#core/model";
 import { encodeJson } from "#core/wire";
 import { allocationTable, columns, keyValues, sizeText } from "#cli/render";
@@ -8,17 +8,18 @@ import {
   type Context,
   fail,
   failUsage,
-  hint,
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
-import { findVolume, noVolume, typeFlag, typeOf, volumeTable } from "./find.ts";
+import { findCsiVolume } from "./csi.ts";
+import { listCsiVolumes, showCsiVolume, showCsiVolumes } from "./csi-status.ts";
+import { findVolume, typeFlag, typeOf, volumeTable } from "./find.ts";
 
 export const command: Command = {
   path: ["volume", "status"],
   summary: "Display status information about a volume",
   usage: "[options] <volume>",
-  help: "Shows a dynamic host volume and the allocations that use it. Without an argument, lists all of them.\n`node status` also shows the volumes from the configuration of a node.",
+  help: "Shows a dynamic host volume or a CSI volume, and the allocations that use it. Without an argument, lists all of them.\n`node status` also shows the volumes from the configuration of a node.",
   usesApi: true,
   flags: [
     ...jsonAndTemplateFlags,
@@ -26,9 +27,9 @@ export const command: Command = {
       name: "node",
       type: "text",
       value: "node",
-      help: "Lists only the volumes of the node whose id begins with this prefix.",
+      help: "Lists only the host volumes of the node whose id begins with this prefix.",
     },
-    { name: "node-pool", type: "text", value: "pool", help: "Lists only the volumes in this node pool." },
+    { name: "node-pool", type: "text", value: "pool", help: "Lists only the host volumes in this node pool." },
     { name: "short", type: "bool", help: "Leaves out the capabilities and allocations." },
     typeFlag,
     { name: "verbose", type: "bool", help: "Shows ids and times in full." },
@@ -37,26 +38,38 @@ export const command: Command = {
 };
 
 async function run(context: Context): Promise<number> {
-  const { args, io, program } = context;
+  const { args } = context;
   if (args.length > 1) return failUsage(context, "This command takes either no arguments or one: <volume>");
   const [wanted, type] = [args[0], typeOf(context)];
   if (!type.ok) return fail(context, "", type.failure);
-  if (type.value === "csi") return showNoCsi(context, wanted);
-  const code = await (wanted === undefined ? list(context) : show(context, wanted));
-  // Without `-type`, scripts written for Nomad also expect a section about CSI volumes. The lines below add it.
-  if (type.value === "host" || program !== product.compatibleName || wantsFormatted(context)) return code;
-  if (wanted !== undefined) return code === 0 ? 0 : showNoCsi(context, wanted);
-  io.out("\n");
-  return code === 0 ? showNoCsi(context, wanted) : code;
+  return wanted === undefined ? listAll(context, type.value) : showOne(context, wanted, type.value);
 }
 
-async function showNoCsi(context: Context, wanted: string | undefined): Promise<number> {
-  if (wanted !== undefined) return fail(context, "Error listing CSI volumes: ", failure("not_found", noVolume(wanted)));
-  if (wantsFormatted(context)) return showFormatted(context, "[]");
-  context.io.out("Container Storage Interface\n");
-  context.io.err("No CSI volumes\n");
-  hint(context, "this version does not support CSI volumes yet");
-  return 0;
+async function listAll(context: Context, type: string): Promise<number> {
+  const { flags, io, program } = context;
+  const code = type === "csi" ? 0 : await list(context);
+  const isForHosts = wantsFormatted(context) || flags.has("node") || flags.has("node-pool");
+  if (code !== 0 || type === "host" || (type === "" && isForHosts)) return code;
+  const volumes = await listCsiVolumes(context);
+  // Without `-type`, scripts written for Nomad expect a section about CSI volumes even if there are none.
+  const isOptional = type === "" && program !== product.compatibleName;
+  if (isOptional && (volumes.ok ? volumes.value.length === 0 : volumes.failure.code === "denied")) return 0;
+  if (!volumes.ok) return fail(context, "Error listing CSI volumes: ", volumes.failure);
+  if (type === "") io.out("\n");
+  return showCsiVolumes(context, volumes.value);
+}
+
+/** Shows the CSI volume with exactly this id. Otherwise, host volumes are searched before the prefixes of CSI volumes. */
+async function showOne(context: Context, wanted: string, type: string): Promise<number> {
+  const csi = type === "host" ? undefined : await findCsiVolume(context, wanted);
+  if (csi?.ok && (csi.value.id === wanted || type === "csi")) return showCsiVolume(context, csi.value);
+  const host = type === "csi" ? undefined : await findVolume(context, wanted);
+  if (host?.ok) return show(context, host.value);
+  if (csi?.ok) return showCsiVolume(context, csi.value);
+  if (host) fail(context, "Error listing host volumes: ", host.failure);
+  const isRepeated =
+    host !== undefined && csi?.failure.code !== "invalid" && context.program !== product.compatibleName;
+  return csi && !isRepeated ? fail(context, "Error listing CSI volumes: ", csi.failure) : 1;
 }
 
 async function list(context: Context): Promise<number> {
@@ -78,11 +91,8 @@ async function list(context: Context): Promise<number> {
   return 0;
 }
 
-async function show(context: Context, wanted: string): Promise<number> {
+async function show(context: Context, { id, namespace }: HostVolumeStub): Promise<number> {
   const { api, flags, io } = context;
-  const found = await findVolume(context, wanted);
-  if (!found.ok) return fail(context, "Error listing host volumes: ", found.failure);
-  const { id, namespace } = found.value;
   const volume = await api.read("volume.read", HostVolume, { params: { id }, query: { namespace } });
   if (!volume.ok) return fail(context, "Error querying volume: ", volume.failure);
   if (wantsFormatted(context)) return showFormatted(context, encodeJson(HostVolume, volume.value));

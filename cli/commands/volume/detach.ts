@@ -1,0 +1,43 @@
+import { err, isUuid, ok, type Result } from "#core/base";
+import { NodeListStub } from "#core/model";
+import { searchablePrefix } from "#cli/render";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { findCsiVolume } from "./csi.ts";
+
+export const command: Command = {
+  path: ["volume", "detach"],
+  summary: "Detach a volume",
+  usage: "[options] <volume> <node>",
+  help: "Frees the claims that the ended allocations of a node have on a CSI volume, even if the node cannot unmount it.\nIf the node is down, make sure first that it no longer runs any task. Give the id of the node, or its beginning.",
+  usesApi: true,
+  flags: [],
+  run,
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, api, io } = context;
+  const [wanted, prefix] = args;
+  if (wanted === undefined || !prefix || args.length > 2)
+    return failUsage(context, "This command takes two arguments: <volume> <node>");
+  const node = await findNodeId(context, prefix);
+  if (!node.ok) return fail(context, "Error detaching volume: ", node.failure);
+  const volume = await findCsiVolume(context, wanted);
+  if (!volume.ok) return fail(context, "Error listing volumes: ", volume.failure);
+  const { id, namespace } = volume.value;
+  const answer = await api.call("csi.detach", { params: { id }, query: { namespace, node: node.value } });
+  if (!answer.ok) return fail(context, "Error detaching volume: ", answer.failure);
+  io.out(`Volume ${JSON.stringify(id)} is detached from node ${node.value}\n`);
+  return 0;
+}
+
+/** A whole id is not looked up, because the node may have been removed. */
+async function findNodeId({ api }: Context, prefix: string): Promise<Result<string>> {
+  if (isUuid(prefix)) return ok(prefix);
+  const nodes = await api.list("nodes.list", NodeListStub, { query: { prefix: searchablePrefix(prefix) } });
+  if (!nodes.ok) return nodes;
+  const [first, second] = nodes.value.filter(({ id }) => id.startsWith(prefix));
+  if (first && !second) return ok(first.id);
+  return err("invalid", `${first ? "several nodes have" : "no node has"} the prefix ${JSON.stringify(prefix)}`, {
+    hint: "give the whole id, which `volume status -json` shows for each claim",
+  });
+}
