@@ -346,7 +346,7 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     args: "The arguments of the program.",
   },
   csi_plugin: {
-    "": "Declares that the task is a CSI plugin.",
+    "": "Declares that the task is a [CSI plugin](../../csi.md).",
     id: "The name under which volumes refer to the plugin.",
     type: "The role of the task: `node`, `controller` or `monolith`.",
     mount_dir: "The folder in which the plugin creates its socket.",
