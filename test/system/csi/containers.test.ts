@@ -25,6 +25,10 @@ test.skipIf(!canRun || !ContainerDaemon.isAvailable("docker"))(
     onTestFinished(() => provider.remove());
     // Mounts propagate out of a container only below a shared mount, which the root of a test machine may not be.
     execFileSync("mount", ["--bind", "--make-shared", folder, folder]);
+    // The unmount is lazy, because files in the folder may still be open.
+    onTestFinished(() => void execFileSync("umount", ["--lazy", folder]));
+    // This runs before the unmount, after which the devices could no longer be recognised by their files.
+    onTestFinished(() => provider.detachDevices());
     const [command, daemon] = await Promise.all([buildGoProgram("test/plugins/csi"), ContainerDaemon.start("docker")]);
     onTestFinished(() => daemon.stop());
     writeFileSync(

@@ -70,10 +70,14 @@ export class Provider {
     return `${id}.hcl`;
   }
 
+  detachDevices(): void {
+    for (const device of this.devices) execFileSync("losetup", ["--detach", device]);
+  }
+
   /** Removes whatever a failed test has left. */
   async remove(): Promise<void> {
     const unmounted = await unmountBelow(this.#folder);
-    for (const device of this.devices) execFileSync("losetup", ["--detach", device]);
+    this.detachDevices();
     if (unmounted.ok) rmSync(this.#folder, { recursive: true, force: true });
   }
 }
