@@ -22,3 +22,21 @@ test("the limit on instances applies to all tasks of a group together", () => {
   expect(deviceLimitProblems(sampleGroup({ tasks: [task] }))).toEqual([]);
   expect(deviceLimitProblems(sampleGroup({ tasks: [task, task] }))).toEqual([expect.stringContaining("400 devices")]);
 });
+
+const byId = { lTarget: "${device.ids}", operand: "!=", rTarget: "a", weight: 1 };
+
+test("the conditions of a group's devices are limited in number and length", () => {
+  const problems = (count: number, rTarget: string) => {
+    const conditions = Array.from({ length: count }, () => ({ ...byId, rTarget }));
+    const devices = [deviceRequest("gpu", 1, { constraints: conditions, affinities: conditions })];
+    return deviceLimitProblems(sampleGroup({ tasks: [sampleTask({ resources: empty(Resources, { devices }) })] }));
+  };
+  expect(problems(32, "a")).toEqual([]);
+  expect(problems(33, "a")).toEqual([expect.stringContaining("66 constraints and affinities")]);
+  expect(problems(1, "a".repeat(8192))).toEqual([expect.stringContaining("at most 16384")]);
+});
+
+test("ids cannot be compared as versions", () => {
+  const devices = [deviceRequest("gpu", 1, { affinities: [{ ...byId, operand: "version", rTarget: "> 1" }] })];
+  expect(deviceFaults(empty(Resources, { devices }))).toEqual([expect.stringContaining("ids are not versions")]);
+});

@@ -5,6 +5,9 @@ import { affinityProblems, constraintProblems } from "./validate-placement.ts";
 /** These limits apply to all tasks of a group together. They bound the search for instances, and an allocation's size. */
 const BLOCKS_MAX = 16;
 const INSTANCES_MAX = 256;
+/** The scheduler may test each constraint and affinity against every instance of many nodes without a pause. */
+const CONDITIONS_MAX = 64;
+const CONDITION_CHARACTERS_MAX = 16_384;
 
 const NAME = /^[^/]+(\/[^/]+(\/.+)?)?$/;
 const TARGET = /^\$\{device\.(vendor|type|model|ids|attr\..+)\}$/;
@@ -22,11 +25,18 @@ export function deviceFaults({ devices, numa }: Resources): Problems {
 export function deviceLimitProblems({ tasks }: TaskGroup): Problems {
   const blocks = (tasks ?? []).flatMap(({ resources }) => resources?.devices ?? []);
   const instances = blocks.reduce((sum, { count }) => sum + count, 0);
+  const conditions = blocks.flatMap(({ constraints, affinities }) => [...(constraints ?? []), ...(affinities ?? [])]);
+  const characters = conditions.reduce((sum, { lTarget, rTarget }) => sum + lTarget.length + rTarget.length, 0);
   const excess = (amount: number, what: string, max: number): [boolean, string] => [
     amount > max,
     `The tasks have ${amount} ${what}, but a group may have at most ${max}; split the group`,
   ];
-  return when(excess(blocks.length, "device blocks", BLOCKS_MAX), excess(instances, "devices", INSTANCES_MAX));
+  return when(
+    excess(blocks.length, "device blocks", BLOCKS_MAX),
+    excess(instances, "devices", INSTANCES_MAX),
+    excess(conditions.length, "constraints and affinities for devices", CONDITIONS_MAX),
+    excess(characters, "characters in constraints and affinities for devices", CONDITION_CHARACTERS_MAX),
+  );
 }
 
 function blockFaults({ name, count, constraints, affinities }: RequestedDevice): Problems {
@@ -48,7 +58,10 @@ function blockFaults({ name, count, constraints, affinities }: RequestedDevice):
 }
 
 /** Finds the targets that no device has. A condition with such a target would silently never hold. */
-function targetFaults(title: string, { lTarget, rTarget }: Constraint): Problems {
+function targetFaults(title: string, { lTarget, operand, rTarget }: Constraint): Problems {
+  // These operators are too slow to be applied to each instance.
+  if (lTarget === "${device.ids}" && (operand === "version" || operand === "semver"))
+    return [`${title}: ids are not versions; use set_contains or regexp`];
   return Object.entries({ attribute: lTarget, value: rTarget })
     .filter(([, target]) => target.startsWith("${") && !TARGET.test(target))
     .map(([field, target]) => `${title}: ${field} ${quoted(target)} is not a property of a device; use ${TARGETS}`);
