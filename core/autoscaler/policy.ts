@@ -1,9 +1,8 @@
 import type { Job, TaskGroup } from "#core/model";
 import { type AutoscalerSettings, defaultSettings, type Plan } from "./plan.ts";
 import { readCheck } from "./read-check.ts";
-import { type Findings, quote, Section } from "./section.ts";
+import { BLOCKS_MAX, type Findings, quote, Section } from "./section.ts";
 
-const CHECKS_MAX = 16;
 const INTERVAL_MIN_MS = 1000;
 const INTERVAL_MAX_MS = 86_400_000;
 
@@ -55,20 +54,21 @@ function readPlan(
     .map(({ name }) => name);
   const failsByDefault = policy.choice("on_check_error", ["fail", "ignore"]) === "fail";
   const blocks = policy.blocks("check");
-  if (blocks.length > CHECKS_MAX) policy.findings.foreign.push(`the region runs at most ${CHECKS_MAX} checks`);
+  if (blocks.length > BLOCKS_MAX) policy.findings.foreign.push(`the region runs at most ${BLOCKS_MAX} checks`);
   const intervalMs = policy.durationMs("evaluation_interval") ?? settings.intervalMs;
   const cooldownMs = policy.durationMs("cooldown") ?? settings.cooldownMs;
   return {
     intervalMs: Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, intervalMs)),
     cooldownMs,
     upCooldownMs: policy.durationMs("cooldown_on_scale_up") ?? cooldownMs,
-    checks: blocks.slice(0, CHECKS_MAX).flatMap((block) => readCheck(block, sources, failsByDefault) ?? []),
+    checks: blocks.slice(0, BLOCKS_MAX).flatMap((block) => readCheck(block, sources, failsByDefault) ?? []),
   };
 }
 
 /** Reads `dry-run` from the policy and its target, and notes a target that is not the policy's own group. */
 function readDryRun(policy: Section, own: Readonly<Record<string, string>>): boolean {
   const targets = policy.blocks("target");
+  if (targets.length > BLOCKS_MAX) policy.findings.foreign.push(`the region reads at most ${BLOCKS_MAX} targets`);
   for (const target of targets) {
     const isOwnGroup = Object.entries(own).every(([key, name]) => (target.text(key) ?? name) === name);
     if (!["nomad-target", "nomad"].includes(target.label) || !isOwnGroup)

@@ -16,6 +16,9 @@ export type NumberRule = readonly [accepts: (value: number) => boolean, wanted: 
 
 const SHOWN_LENGTH_MAX = 100;
 
+/** The maximum number of blocks of one type in a policy that the region acts on. */
+export const BLOCKS_MAX = 16;
+
 export function quote(text: string): string {
   return JSON.stringify(text.slice(0, SHOWN_LENGTH_MAX));
 }
@@ -79,17 +82,23 @@ export class Section {
     return this.refuse(name, 'must be a duration such as "30s" or "5m"');
   }
 
-  /** Returns the labelled blocks of a type. HCL stores them as `[{label: [{…}]}]`, and JSON may omit the lists. */
+  /**
+   * Returns the labelled blocks of a type. HCL stores them as `[{label: [{…}]}]`, and JSON may omit the lists. It stops
+   * at the first block beyond the maximum, because a new leader reads all policies without a pause.
+   */
   blocks(type: string): Section[] {
-    const labelled = [this.#value(type) ?? []].flat();
-    const entries = labelled.flatMap((each) => Object.entries(isFields(each) ? each : { "": each }));
-    const bodies = entries.flatMap(([label, body]) => [body].flat().map((fields) => ({ label, fields })));
-    if (bodies.some(({ fields }) => !isFields(fields)))
-      return this.refuse(type, `must be a block with a name, as in ${type} "NAME" { … }`) ?? [];
-    return bodies.map(
-      ({ label, fields }) =>
-        new Section(fields as Fields, `${this.#path}.${type}[${quote(label)}]`, label, this.findings),
-    );
+    const found: Section[] = [];
+    for (const each of listOf(this.#value(type) ?? [])) {
+      const bodies: Fields = isFields(each) ? each : { "": each };
+      for (const label of Object.keys(bodies))
+        for (const fields of listOf(bodies[label])) {
+          if (!isFields(fields))
+            return this.refuse(type, `must be a block with a name, as in ${type} "NAME" { … }`) ?? [];
+          found.push(new Section(fields, `${this.#path}.${type}[${quote(label)}]`, label, this.findings));
+          if (found.length > BLOCKS_MAX) return found;
+        }
+    }
+    return found;
   }
 
   /** Warns of the first argument that nothing has read. It is no error, because other programs may read the policy. */
@@ -103,6 +112,10 @@ export class Section {
     this.#asked.add(name);
     return ownMember(this.#fields, name) ?? undefined;
   }
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [value];
 }
 
 function isFields(value: unknown): value is Fields {
