@@ -16,6 +16,8 @@ import { readCounters, UsageSampler } from "./usage.ts";
 
 /** The interval over which CPU usage is measured. */
 const MEASURE_MS = 200;
+/** A request for counters serves many jobs, so a driver that hangs must not make the servers give up on all of them. */
+const COUNTERS_WAIT_MS = 5000;
 
 export interface CommandsOptions {
   readonly allocations: Allocations;
@@ -146,13 +148,15 @@ export class ClientCommands {
 
   /** Reads the counters of allocations for the autoscaler, and leaves out those that cannot be measured. */
   async usageCounters(allocIds: readonly string[]): Promise<AllocCounters[]> {
-    const { allocations, clock, coreMhz } = this.#options;
+    const { allocations, clock, coreMhz, timers } = this.#options;
+    const ended = new AbortController();
+    const late = sleep(timers, COUNTERS_WAIT_MS, ended.signal).then(() => undefined);
     const all = allocIds.map(async (allocId) => {
       const runner = allocations.get(allocId);
-      const counters = runner && (await readCounters(runner));
+      const counters = runner && (await Promise.race([readCounters(runner), late]));
       return counters ? [{ ...counters, allocId, coreMhz, atMs: clock.monotonicMs() }] : [];
     });
-    return (await Promise.all(all)).flat();
+    return (await Promise.all(all).finally(() => ended.abort())).flat();
   }
 
   async hostStats(): Promise<HostStats> {

@@ -3,9 +3,10 @@ import { err, messageWithHint, ok, type Result, Semaphore, shortId } from "#core
 import type { Job } from "#core/model";
 import type { AllocCounters } from "#core/rpc";
 import type { Store } from "#core/store";
+import { NodeReader } from "./node-reader.ts";
 import type { AutoscalerPorts } from "./ports.ts";
+import { inTurn } from "./turns.ts";
 
-const NODE_REQUESTS_MAX = 64;
 const PROMETHEUS_REQUESTS_MAX = 16;
 const RANGE_POINTS_MAX = 240;
 const MIB = 1024 * 1024;
@@ -24,11 +25,12 @@ export type LastCounters = Map<string, AllocCounters>;
 /** Runs the queries of checks. All policies share its limits on requests, and the namespaces take turns. */
 export class Sources {
   readonly #ports: AutoscalerPorts;
-  readonly #nodeTurns = new Semaphore(NODE_REQUESTS_MAX);
+  readonly #nodes: NodeReader;
   readonly #prometheusTurns = new Semaphore(PROMETHEUS_REQUESTS_MAX);
 
   constructor(ports: AutoscalerPorts) {
     this.#ports = ports;
+    this.#nodes = new NodeReader(ports);
   }
 
   /** Returns one measurement for each check, and updates `last`. */
@@ -44,16 +46,14 @@ export class Sources {
     );
   }
 
-  /** Sends one request to each node that runs the group. The result has one entry for each running allocation. */
+  /** Asks each node that runs the group. The result has one entry for each running allocation. */
   async #usages(job: Job, group: string, last: LastCounters): Promise<Result<Usage>[]> {
     const before = new Map(last);
     last.clear();
     const answers = [...runningByNode(this.#ports.store, job, group)].map(async ([nodeId, allotments]) => {
-      const ask = () => this.#ports.askNode(nodeId, [...allotments.keys()]);
-      const answer = await inTurn(this.#nodeTurns, job.namespace, ask);
-      const read = new Map((answer.ok ? answer.value : []).map((counters) => [counters.allocId, counters]));
+      const answer = await this.#nodes.read(nodeId, job.namespace, allotments.keys());
       return [...allotments].map(([id, allotment]) => {
-        const counters = read.get(id);
+        const counters = answer.ok ? answer.value.get(id) : undefined;
         if (!counters) {
           const reason = answer.ok ? "its driver reports no usage" : messageWithHint(answer.failure);
           return err("unavailable", `allocation ${shortId(id)}: ${reason}`);
@@ -78,11 +78,6 @@ export class Sources {
     if (second) return { error: `the query finds ${answer.value.length} series; combine them with sum() or avg()` };
     return { values, missing: 0 };
   }
-}
-
-async function inTurn<T>(turns: Semaphore, namespace: string, work: () => Promise<T>): Promise<T> {
-  await new Promise<void>((begin) => turns.acquire(begin, namespace));
-  return work().finally(() => turns.release());
 }
 
 function runningByNode({ allocations, nodes }: Store, job: Job, group: string): Map<string, Map<string, Allotment>> {
