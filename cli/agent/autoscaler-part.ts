@@ -10,6 +10,8 @@ import type { AgentOptions } from "./options.ts";
 import type { ServerPart } from "./server-part.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
+/** The leader parses an answer without a pause, so a node must not send much more than it was asked for. */
+const ANSWER_BYTES_PER_ALLOCATION = 512;
 
 /** Runs the scaling policies whenever this server leads, until the result is disposed of. */
 export function openAutoscaler(
@@ -39,13 +41,15 @@ export function openAutoscaler(
   };
 }
 
-function nodeAsker(clients: ClientsPort): AutoscalerPorts["askNode"] {
+export function nodeAsker(clients: ClientsPort): AutoscalerPorts["askNode"] {
   return async (nodeId, allocIds) => {
     if (!clients.isConnected(nodeId)) return err("no_path", "the node is not connected");
     const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
     // A node in this process does not watch the signal while it waits for a driver.
     const late = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
-    const text = await Promise.race([clients.ask(nodeId, { usageCounters: allocIds }, signal).then(textOf), late]);
+    const bytesMax = allocIds.length * ANSWER_BYTES_PER_ALLOCATION;
+    const asking = clients.ask(nodeId, { usageCounters: allocIds }, signal);
+    const text = await Promise.race([asking.then((sent) => textOf(sent, undefined, bytesMax)), late]);
     if (!text) return err("timeout", "the node did not answer in time");
     const json = text.ok ? parseJson(text.value) : text;
     const answer = json.ok ? decodeJson(UsageCounters, json.value) : json;

@@ -20,3 +20,7 @@ async function countersOf(...allocIds: string[]) {
 test("a driver that hangs does not keep the counters of other allocations from the servers", async () => {
   expect(await countersOf("stuck", "sound")).toMatchObject([{ allocId: "sound", cpuSeconds: 200 }]);
 });
+
+test("the counters of an allocation are short, however many tasks it has", async () => {
+  expect(JSON.stringify(await countersOf("sound")).length).toBeLessThan(256);
+});

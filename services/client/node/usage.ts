@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { AllocResourceUsage, CpuStats, MemoryStats, ResourceUsage, TaskResourceUsage } from "#core/model";
 import type { AllocCounters } from "#core/rpc";
 import type { AllocRunner } from "#client/alloc";
@@ -17,7 +18,10 @@ export async function readCounters(
   const usages = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
   if (usages.length === 0 || usages.length < tasks.length) return undefined;
   return {
-    runs: tasks.map(({ runId }) => runId).join(),
+    // The servers limit the size of an answer, whatever the number of tasks.
+    runs: createHash("sha256")
+      .update(tasks.map(({ runId }) => runId).join())
+      .digest("base64url"),
     cpuSeconds: usages.reduce((sum, { userSeconds, systemSeconds }) => sum + userSeconds + systemSeconds, 0),
     memoryBytes: Math.round(usages.reduce((sum, { rssBytes }) => sum + rssBytes, 0)),
   };

@@ -31,15 +31,18 @@ export async function askAllocation(
 }
 
 /** Reads the whole answer of a node. An answer for a caller of the API counts against `memory`. */
-export async function textOf(answer: Result<NodeAnswer>, memory?: AnswerMemory): Promise<Result<string>> {
+export async function textOf(
+  answer: Result<NodeAnswer>,
+  memory?: AnswerMemory,
+  bytesMax = ANSWER_BYTES_MAX,
+): Promise<Result<string>> {
   if (!answer.ok) return answer;
   const chunks: Uint8Array[] = [];
   let length = 0;
   try {
     for await (const { data } of answer.value.frames) {
       length += data?.length ?? 0;
-      if (length > ANSWER_BYTES_MAX)
-        return err("too_large", `the answer of the node exceeds ${ANSWER_BYTES_MAX} bytes`);
+      if (length > bytesMax) return err("too_large", `the answer of the node exceeds ${bytesMax} bytes`);
       if (memory?.take(data?.length ?? 0) === false)
         return err("too_many", "this server is sending too many long answers", {
           hint: "try again when it has sent them",
