@@ -54,7 +54,7 @@ export class Sources {
       const answer = await this.#nodes.read(nodeId, job.namespace, allotments.keys());
       return [...allotments].map(([id, allotment]) => {
         const counters = answer.ok ? answer.value.get(id) : undefined;
-        if (!counters) {
+        if (!counters || !isPossible(counters)) {
           const reason = answer.ok ? "its driver reports no usage" : messageWithHint(answer.failure);
           return err("unavailable", `allocation ${shortId(id)}: ${reason}`);
         }
@@ -90,6 +90,11 @@ function runningByNode({ allocations, nodes }: Store, job: Job, group: string): 
     byNode.set(nodeId, onNode.set(allocations.idAt(slot), allocations.usageAt(slot)));
   }
   return byNode;
+}
+
+/** With a negative amount, one node could cancel the load of all others and make the group shrink. */
+function isPossible({ cpuSeconds, coreMhz, memoryBytes }: AllocCounters): boolean {
+  return cpuSeconds >= 0 && coreMhz >= 0 && memoryBytes >= 0;
 }
 
 function usageOf(now: AllocCounters, before: AllocCounters | undefined, { cpuMhz, memoryMib }: Allotment): Usage {

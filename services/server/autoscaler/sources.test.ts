@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import type { ScalingCheck } from "#core/autoscaler";
+import { ok } from "#core/base";
+import { ManualTime } from "#test/clients";
+import { regionBook, sampleNode, sizedJob } from "#test/support";
+import type { AutoscalerPorts } from "./ports.ts";
+import { Sources } from "./sources.ts";
+
+function checkOf(query: ScalingCheck["query"]): ScalingCheck {
+  return { name: "load", group: "", failsOnError: false, query, strategy: { kind: "pass-through" } };
+}
+
+const memory = checkOf({ kind: "usage", operation: "sum", metric: "memory" });
+
+/** Runs a group of two allocations. The node reports the amounts in `bytes` for them. */
+function open(bytes: readonly number[] = [10, 10]) {
+  const [job, time] = [sizedJob(2, { cpu: 100 }), new ManualTime()];
+  const book = regionBook([sampleNode(1)], [job]);
+  book.run();
+  book.report("running", book.slots());
+  const counters = { runs: "", atMs: 0, coreMhz: 1000, cpuSeconds: 0 };
+  const ports: Partial<AutoscalerPorts> = {
+    store: book.store,
+    clock: time,
+    timers: time,
+    askNode: async (_, ids) => ok(ids.map((allocId, at) => ({ ...counters, allocId, memoryBytes: bytes[at] ?? 0 }))),
+  };
+  const sources = new Sources(ports as AutoscalerPorts);
+  const measure = (checks: readonly ScalingCheck[], last = new Map()) => sources.measure(job, "web", checks, last);
+  return { book, time, measure };
+}
+
+test("a negative amount counts as missing, so one node cannot cancel the load of the others", async () => {
+  expect(await open([10, -1000]).measure([memory])).toEqual([{ values: [10], missing: 1 }]);
+});
