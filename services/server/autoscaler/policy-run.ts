@@ -4,7 +4,7 @@ import { AUTOSCALER_MARK, type Job, type ScalingStatus, type TaskGroup } from "#
 import type { Submitter } from "#server/jobs";
 import type { AutoscalerPorts } from "./ports.ts";
 import { eventsOf, holdOf, rivalIn, situationOf } from "./situation.ts";
-import type { LastCounters, Sources } from "./sources.ts";
+import { Observer, type Sources } from "./sources.ts";
 
 /** A problem becomes an event only if it lasts this many evaluations. */
 const PROBLEM_EVALUATIONS = 3;
@@ -31,7 +31,7 @@ export class PolicyRun {
   readonly #ports: AutoscalerPorts;
   readonly #sources: Sources;
   readonly #name: { readonly namespace: string; readonly jobId: string; readonly group: string };
-  readonly #counters: LastCounters = new Map();
+  readonly #observer = new Observer();
   #scaler: Scaler;
   #timer: TimerHandle | undefined;
   #problems = 0;
@@ -78,7 +78,7 @@ export class PolicyRun {
     const { store, clock, metrics } = this.#ports;
     const before = this.#target();
     if (!before) return;
-    const measurements = await this.#sources.measure(before.job, this.#name.group, this.plan.checks, this.#counters);
+    const measurements = await this.#sources.measure(before.job, this.#name.group, this.plan.checks, this.#observer);
     const target = this.#target();
     if (!target) return;
     const { job, group } = target;

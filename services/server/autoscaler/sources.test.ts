@@ -1,10 +1,10 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { ScalingCheck } from "#core/autoscaler";
 import { ok } from "#core/base";
 import { ManualTime } from "#test/clients";
 import { regionBook, sampleNode, sizedJob } from "#test/support";
 import type { AutoscalerPorts } from "./ports.ts";
-import { Sources } from "./sources.ts";
+import { Observer, Sources } from "./sources.ts";
 
 function checkOf(query: ScalingCheck["query"]): ScalingCheck {
   return { name: "load", group: "", failsOnError: false, query, strategy: { kind: "pass-through" } };
@@ -26,10 +26,27 @@ function open(bytes: readonly number[] = [10, 10]) {
     askNode: async (_, ids) => ok(ids.map((allocId, at) => ({ ...counters, allocId, memoryBytes: bytes[at] ?? 0 }))),
   };
   const sources = new Sources(ports as AutoscalerPorts);
-  const measure = (checks: readonly ScalingCheck[], last = new Map()) => sources.measure(job, "web", checks, last);
+  const measure = (checks: readonly ScalingCheck[], observer = new Observer()) =>
+    sources.measure(job, "web", checks, observer);
   return { book, time, measure };
 }
 
 test("a negative amount counts as missing, so one node cannot cancel the load of the others", async () => {
   expect(await open([10, -1000]).measure([memory])).toEqual([{ values: [10], missing: 1 }]);
+});
+
+test("the allocations of the whole job are searched only when the group has a new running one", async () => {
+  const { book, time, measure } = open();
+  const [observer, slots] = [new Observer(), book.slots()];
+  const search = vi.spyOn(book.store.allocations, "ofJob");
+  const evaluate = async () => {
+    await time.pass(10_000);
+    const [measurement] = await measure([memory], observer);
+    return [measurement, search.mock.calls.length];
+  };
+  book.report("pending", slots.slice(1));
+  expect(await evaluate()).toEqual([{ values: [10], missing: 0 }, 1]);
+  expect(await evaluate()).toEqual([{ values: [10], missing: 0 }, 1]);
+  book.report("running", slots.slice(1));
+  expect(await evaluate()).toEqual([{ values: [20], missing: 0 }, 2]);
 });

@@ -19,8 +19,13 @@ interface Allotment {
 /** The usage of one allocation. The processor's values are missing until two readings can be compared. */
 type Usage = Readonly<Record<UsageQuery["metric"], number | undefined>>;
 
-/** The counters of a group's allocations at the previous evaluation, by the ids of the allocations. */
-export type LastCounters = Map<string, AllocCounters>;
+/** What the measurements of one policy keep from one evaluation to the next. */
+export class Observer {
+  /** The allocations that were running at the previous evaluation. */
+  allocIds: readonly string[] = [];
+  /** Their counters, by the ids of the allocations. */
+  readonly counters = new Map<string, AllocCounters>();
+}
 
 /** Runs the queries of checks. All policies share its limits on requests, and the namespaces take turns. */
 export class Sources {
@@ -33,12 +38,12 @@ export class Sources {
     this.#nodes = new NodeReader(ports);
   }
 
-  /** Returns one measurement for each check, and updates `last`. */
-  measure(job: Job, group: string, checks: readonly ScalingCheck[], last: LastCounters): Promise<Measurement[]> {
+  /** Returns one measurement for each check, and updates `observer`. */
+  measure(job: Job, group: string, checks: readonly ScalingCheck[], observer: Observer): Promise<Measurement[]> {
     let usages: Promise<Result<Usage>[]> | undefined;
     return Promise.all(
       checks.map(async ({ query }): Promise<Measurement> => {
-        if (query.kind === "usage") return aggregate(query, await (usages ??= this.#usages(job, group, last)));
+        if (query.kind === "usage") return aggregate(query, await (usages ??= this.#usages(job, group, observer)));
         if (query.kind === "queue") return countQueue(this.#ports.store, job.namespace, query);
         if (query.kind === "none") return { values: [], missing: 0 };
         return inTurn(this.#prometheusTurns, job.namespace, () => this.#askPrometheus(query));
@@ -47,10 +52,14 @@ export class Sources {
   }
 
   /** Asks each node that runs the group. The result has one entry for each running allocation. */
-  async #usages(job: Job, group: string, last: LastCounters): Promise<Result<Usage>[]> {
+  async #usages(job: Job, group: string, observer: Observer): Promise<Result<Usage>[]> {
+    const last = observer.counters;
     const before = new Map(last);
     last.clear();
-    const answers = [...runningByNode(this.#ports.store, job, group)].map(async ([nodeId, allotments]) => {
+    const { store } = this.#ports;
+    const slots = runningSlots(store, job, group, observer.allocIds);
+    observer.allocIds = slots.map((slot) => store.allocations.idAt(slot));
+    const answers = [...allotmentsByNode(store, slots)].map(async ([nodeId, allotments]) => {
       const answer = await this.#nodes.read(nodeId, job.namespace, allotments.keys());
       return [...allotments].map(([id, allotment]) => {
         const counters = answer.ok ? answer.value.get(id) : undefined;
@@ -80,11 +89,26 @@ export class Sources {
   }
 }
 
-function runningByNode({ allocations, nodes }: Store, job: Job, group: string): Map<string, Map<string, Allotment>> {
+/**
+ * Finds the running allocations of a group. It searches the whole job only if `knownIds` lacks some of them, because
+ * doing so for each of many groups would take quadratic time.
+ */
+function runningSlots({ allocations }: Store, job: Job, group: string, knownIds: readonly string[]): number[] {
+  const isRunning = (slot: number): boolean =>
+    allocations.desiredAt(slot) === "run" &&
+    allocations.clientAt(slot) === "running" &&
+    allocations.groupAt(slot) === group;
+  const known = knownIds.flatMap((id) => allocations.slotOf(id) ?? []).filter(isRunning);
+  const count = allocations.countsOf(job.namespace, job.id)?.groups.get(group)?.of("run", "running") ?? 0;
+  return known.length === count ? known : allocations.ofJob(job.namespace, job.id).filter(isRunning);
+}
+
+function allotmentsByNode(
+  { allocations, nodes }: Store,
+  slots: readonly number[],
+): Map<string, Map<string, Allotment>> {
   const byNode = new Map<string, Map<string, Allotment>>();
-  for (const slot of allocations.ofJob(job.namespace, job.id)) {
-    const isRunning = allocations.desiredAt(slot) === "run" && allocations.clientAt(slot) === "running";
-    if (!isRunning || allocations.groupAt(slot) !== group) continue;
+  for (const slot of slots) {
     const nodeId = nodes.idAt(allocations.columns.node.get(slot));
     const onNode = byNode.get(nodeId) ?? new Map<string, Allotment>();
     byNode.set(nodeId, onNode.set(allocations.idAt(slot), allocations.usageAt(slot)));
