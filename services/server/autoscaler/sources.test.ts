@@ -19,16 +19,22 @@ function open(bytes: readonly number[] = [10, 10]) {
   book.run();
   book.report("running", book.slots());
   const counters = { runs: "", atMs: 0, coreMhz: 1000, cpuSeconds: 0 };
+  const asked: string[] = [];
   const ports: Partial<AutoscalerPorts> = {
     store: book.store,
     clock: time,
     timers: time,
+    askPrometheus: async (source) => {
+      asked.push(source);
+      if (source === "slow") await new Promise<void>((resolve) => time.after(10_000, resolve));
+      return ok([[1]]);
+    },
     askNode: async (_, ids) => ok(ids.map((allocId, at) => ({ ...counters, allocId, memoryBytes: bytes[at] ?? 0 }))),
   };
   const sources = new Sources(ports as AutoscalerPorts);
   const measure = (checks: readonly ScalingCheck[], observer = new Observer()) =>
     sources.measure(job, "web", checks, observer);
-  return { book, time, measure };
+  return { book, time, asked, measure };
 }
 
 test("a negative amount counts as missing, so one node cannot cancel the load of the others", async () => {
@@ -49,4 +55,17 @@ test("the allocations of the whole job are searched only when the group has a ne
   expect(await evaluate()).toEqual([{ values: [10], missing: 0 }, 1]);
   book.report("running", slots.slice(1));
   expect(await evaluate()).toEqual([{ values: [20], missing: 0 }, 2]);
+});
+
+function queries(source: string, length: number): ScalingCheck[] {
+  const check = checkOf({ kind: "prometheus", source, text: "up", windowMs: 0, offsetMs: 0, isRange: false });
+  return Array.from({ length }, () => check);
+}
+
+test("a slow Prometheus does not hold up the queries for another", async () => {
+  const { time, asked, measure } = open();
+  void measure(queries("slow", 16));
+  void measure(queries("fast", 1));
+  await time.pass(1);
+  expect(asked).toContain("fast");
 });

@@ -31,7 +31,8 @@ export class Observer {
 export class Sources {
   readonly #ports: AutoscalerPorts;
   readonly #nodes: NodeReader;
-  readonly #prometheusTurns = new Semaphore(PROMETHEUS_REQUESTS_MAX);
+  /** Each source has turns of its own, so that one that does not answer holds up no other. */
+  readonly #prometheusTurns = new Map<string, Semaphore>();
 
   constructor(ports: AutoscalerPorts) {
     this.#ports = ports;
@@ -46,7 +47,9 @@ export class Sources {
         if (query.kind === "usage") return aggregate(query, await (usages ??= this.#usages(job, group, observer)));
         if (query.kind === "queue") return countQueue(this.#ports.store, job.namespace, query);
         if (query.kind === "none") return { values: [], missing: 0 };
-        return inTurn(this.#prometheusTurns, job.namespace, () => this.#askPrometheus(query));
+        const turns = this.#prometheusTurns.get(query.source) ?? new Semaphore(PROMETHEUS_REQUESTS_MAX);
+        this.#prometheusTurns.set(query.source, turns);
+        return inTurn(turns, job.namespace, () => this.#askPrometheus(query));
       }),
     );
   }
