@@ -49,6 +49,7 @@ export class PolicyRun {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#observer.isStopped = true;
   }
 
   /** Exceptions are only logged, because one that a stored policy causes would crash each new leader in turn. */

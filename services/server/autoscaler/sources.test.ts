@@ -69,3 +69,13 @@ test("a slow Prometheus does not hold up the queries for another", async () => {
   await time.pass(1);
   expect(asked).toContain("fast");
 });
+
+test("the waiting queries of a policy that has ended are not sent", async () => {
+  const { time, asked, measure } = open();
+  const observer = new Observer();
+  void measure(queries("slow", 40), observer);
+  await time.pass(1);
+  observer.isStopped = true;
+  await time.pass(60_000);
+  expect(asked).toHaveLength(16);
+});

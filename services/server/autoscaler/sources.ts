@@ -25,6 +25,8 @@ export class Observer {
   allocIds: readonly string[] = [];
   /** Their counters, by the ids of the allocations. */
   readonly counters = new Map<string, AllocCounters>();
+  /** Once this is set, the queries that still wait for their turn are not sent. */
+  isStopped = false;
 }
 
 /** Runs the queries of checks. All policies share its limits on requests, and the namespaces take turns. */
@@ -49,7 +51,12 @@ export class Sources {
         if (query.kind === "none") return { values: [], missing: 0 };
         const turns = this.#prometheusTurns.get(query.source) ?? new Semaphore(PROMETHEUS_REQUESTS_MAX);
         this.#prometheusTurns.set(query.source, turns);
-        return inTurn(turns, job.namespace, () => this.#askPrometheus(query));
+        return inTurn(
+          turns,
+          job.namespace,
+          async (): Promise<Measurement> =>
+            observer.isStopped ? { error: "the policy has ended" } : this.#askPrometheus(query),
+        );
       }),
     );
   }
