@@ -1,5 +1,12 @@
 import { crc32c, utf8Encode } from "#core/base";
-import { deviceAttributeText, deviceModelName, type Node, type NodeDeviceResource } from "#core/model";
+import {
+  deviceAttributeText,
+  deviceInstanceName,
+  deviceModelName,
+  type Node,
+  type NodeDeviceResource,
+} from "#core/model";
+import { INSTANCE_NAME_LENGTH_MAX } from "./devices.ts";
 
 const UNIQUE = "unique.";
 const SECOND_SEED = 0x9e3779b9;
@@ -18,6 +25,8 @@ export function computedClassOf(node: Node): string {
     parts.push("");
   }
   for (const model of node.nodeResources?.devices ?? []) parts.push(deviceFacts(model));
+  // Such a node has fewer instances than it seems, so it must not answer for others.
+  if (hasUnusableInstances(node)) parts.push(node.id);
   const working = Object.entries(node.drivers ?? {}).filter(([, driver]) => driver?.detected && driver.healthy);
   for (const name of working.map(([each]) => each).sort()) parts.push(`driver ${name}`);
   const bytes = utf8Encode(parts.join("\u0000"));
@@ -27,6 +36,14 @@ export function computedClassOf(node: Node): string {
 function deviceFacts(model: NodeDeviceResource): string {
   const attributes = Object.entries(model.attributes ?? {}).map(([key, each]) => `${key}=${deviceAttributeText(each)}`);
   return JSON.stringify([deviceModelName(model), model.instances?.length ?? 0, attributes.sort()]);
+}
+
+/** Whether the name of an instance is repeated or too long. */
+function hasUnusableInstances({ nodeResources }: Node): boolean {
+  const names = (nodeResources?.devices ?? []).flatMap((model) =>
+    (model.instances ?? []).map(({ id }) => deviceInstanceName(model, id)),
+  );
+  return new Set(names).size < names.length || names.some((name) => name.length > INSTANCE_NAME_LENGTH_MAX);
 }
 
 /** Whether a constraint's target differs between nodes of the same class. */

@@ -72,6 +72,15 @@ describe("a device block", () => {
     });
   });
 
+  test.each([
+    ["repeated", "a a"],
+    ["very long", `a ${"b".repeat(256)}`],
+  ])("is served although a similar node reports a %s id", (_, ids) => {
+    const book = regionBook([nodeWith(ids), nodeWith("c d", 2)]);
+    run(book, job("web", 1, [deviceRequest("gpu", 2)]));
+    expect(held(book, "web")).toEqual(["c d"]);
+  });
+
   test("of a system job skips the nodes that have too few instances", () => {
     const book = regionBook([nodeWith("a b"), nodeWith("c", 2), sampleNode(3)]);
     const { queued } = run(book, job("web", 1, [deviceRequest("acme/gpu/t4", 2)], { type: "system" }));

@@ -16,7 +16,7 @@ import { type Instance, matchOffers, type Offer } from "./device-matching.ts";
 export const MISSING_DEVICES = "missing devices";
 
 /** Instances with longer names are never given out, because an allocation stores the names of its instances. */
-const NAME_LENGTH_MAX = 256;
+export const INSTANCE_NAME_LENGTH_MAX = 256;
 
 /** The reason why a node could not serve a `device` block even if all its instances were healthy and free. */
 export interface MissingDevice {
@@ -216,7 +216,7 @@ class DeviceBlock {
     const byName = new Map<string, Instance>();
     for (const device of model.instances ?? []) {
       const name = deviceInstanceName(model, device.id);
-      if (name.length > NAME_LENGTH_MAX || !this.#idConstraints.every((isMet) => isMet(device.id))) continue;
+      if (name.length > INSTANCE_NAME_LENGTH_MAX || !this.#idConstraints.every((isMet) => isMet(device.id))) continue;
       const ownWeight = sumOf(this.#idAffinities, ({ isMet, weight }) => (isMet(device.id) ? weight : 0));
       byName.set(name, { name, device, weight: modelWeight + ownWeight });
     }
