@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sampleNode } from "#test/support";
+import { nodeWithDevices, sampleGpus, sampleNode } from "#test/support";
 import { admitNode } from "./admission.ts";
 
 test.each(["name", "datacenter", "nodeClass", "nodePool"] as const)(
@@ -12,3 +12,13 @@ test.each(["name", "datacenter", "nodeClass", "nodePool"] as const)(
     });
   },
 );
+
+test.each([
+  [64, 16, true],
+  [65, 1, false],
+  [1, 1025, false],
+])("a node with %i models of %i instances each is admitted: %s", (models, instances, isAdmitted) => {
+  const ids = Array.from({ length: instances }, (_, at) => at).join(" ");
+  const devices = Array.from({ length: models }, (_, at) => sampleGpus(`t${at}`, ids));
+  expect(admitNode(nodeWithDevices(1, ...devices)).ok).toBe(isAdmitted);
+});

@@ -6,6 +6,9 @@ import { type Node, nodeEligibilities } from "#core/model";
  * the evaluation of any job could exceed the size of a log entry, and the job would never be scheduled.
  */
 const NAME_LENGTH_MAX = 512;
+/** The scheduler goes through all instances of a node for each `device` block and each placement, without a pause. */
+const DEVICE_MODELS_MAX = 64;
+const DEVICE_INSTANCES_MAX = 1024;
 const names = [
   ["Datacenter", "datacenter"],
   ["NodeClass", "nodeClass"],
@@ -22,6 +25,13 @@ export function admitNode(node: Node): Result<void> {
     if (node[name].length > NAME_LENGTH_MAX) return refuse(field, `it must have at most ${NAME_LENGTH_MAX} characters`);
   if (!nodeEligibilities.includes(node.schedulingEligibility))
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
+  const models = node.nodeResources?.devices ?? [];
+  const instances = models.reduce((sum, model) => sum + (model.instances?.length ?? 0), 0);
+  if (models.length > DEVICE_MODELS_MAX || instances > DEVICE_INSTANCES_MAX)
+    return refuse(
+      "NodeResources.Devices",
+      `it must have at most ${DEVICE_MODELS_MAX} models and ${DEVICE_INSTANCES_MAX} instances`,
+    );
   return ok(undefined);
 }
 
