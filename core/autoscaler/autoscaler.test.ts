@@ -121,3 +121,8 @@ test("allocations that cannot be placed do not drive the count up, and usage alo
   expect(decide(target, [100], { running: 5 })).toBe(10);
   expect(decide(check("target-value", "target = 50", 'query = "avg_cpu"'), [0])).toBe(1);
 });
+
+test("a policy whose only check is misspelt gets a warning", () => {
+  expect(read('checks "cpu" {}').warnings.join()).toContain('"checks" has no effect (did you mean "check"?)');
+  expect(read("owner = 1").warnings).toEqual([]);
+});

@@ -89,10 +89,17 @@ export function policyErrors(job: JobName, group: Group): string[] {
 export function policyWarnings(job: Job, settings: AutoscalerSettings): string[] {
   return (job.taskGroups ?? []).flatMap((group) => {
     const standing = readPolicy(job, group, settings);
-    const texts = (standing?.state === "invalid" ? standing.errors : standing?.warnings) ?? [];
+    if (!standing) return misspeltChecks(group);
+    const texts = (standing.state === "invalid" ? standing.errors : standing.warnings) ?? [];
     const errors = texts.length === 0 ? [] : policyErrors(job, group);
     return errors.length > 0 ? [] : texts.map((text) => inGroup(group, text));
   });
+}
+
+/** A policy without checks may be meant for another program, so only names that resemble `check` get a warning. */
+function misspeltChecks(group: Group): string[] {
+  const name = Object.keys(group.scaling?.policy ?? {}).find((key) => /^che?c?ks?$/i.test(key));
+  return name ? [inGroup(group, `scaling.policy: ${quote(name)} has no effect (did you mean "check"?)`)] : [];
 }
 
 /** The command line recognises this form, and adds the position in the job file (`withPlaces`). */
