@@ -1,6 +1,12 @@
 import { ExactNumber, ownMember } from "#core/base";
 import type { TaskDevices } from "./allocation-parts.ts";
 
+/**
+ * The most that a node may report. The scheduler goes through all instances of a node for each `device` block and each
+ * placement, without a pause.
+ */
+export const nodeDeviceLimits = { models: 64, instances: 1024 } as const;
+
 /** The parts that identify a model of a device. */
 interface DeviceModel {
   readonly vendor: string;

@@ -383,6 +383,7 @@ export {
   deviceInstanceName,
   deviceModelName,
   deviceValueText,
+  nodeDeviceLimits,
   taskDeviceNames,
 } from "./device-names.ts";
 export { allocatedResources, legacyResources, type SharedNetworks } from "./group-resources.ts";

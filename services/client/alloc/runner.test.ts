@@ -41,7 +41,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
       logger: quiet,
       outages: new Outages(time, quiet),
     }),
-    devices: new NodeDevices([]),
+    devices: new NodeDevices([], quiet),
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
     prober: new Prober(time),

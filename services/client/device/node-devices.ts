@@ -1,10 +1,11 @@
-import { err, ok, type Result } from "#core/base";
+import { err, type Logger, ok, type Result } from "#core/base";
 import {
   type AllocatedDeviceResource,
   type Allocation,
   type AllocResourceUsage,
   deviceModelName,
   type Node,
+  nodeDeviceLimits,
   type NodeDeviceResource,
   type ResourceUsage,
 } from "#core/model";
@@ -37,9 +38,12 @@ export interface DeviceSource {
 /** Combines the devices of all sources. If several sources report the same group, the first one counts. */
 export class NodeDevices {
   readonly #sources: readonly DeviceSource[];
+  readonly #logger: Logger;
+  #hasWarned = false;
 
-  constructor(sources: readonly DeviceSource[]) {
+  constructor(sources: readonly DeviceSource[], logger: Logger) {
     this.#sources = sources;
+    this.#logger = logger;
   }
 
   watch(changed: () => void): void {
@@ -49,10 +53,24 @@ export class NodeDevices {
   describe(node: Node): Node {
     if (node.nodeResources === null) return node;
     const all = this.#sources.flatMap(({ groups }) => groups);
-    const devices = all.filter(
-      (group) => all.find((first) => deviceModelName(first) === deviceModelName(group)) === group,
+    const devices = this.#withinLimits(
+      all.filter((group) => all.find((first) => deviceModelName(first) === deviceModelName(group)) === group),
     );
     return { ...node, nodeResources: { ...node.nodeResources, devices: devices.length > 0 ? devices : null } };
+  }
+
+  /** Leaves out the last models if there are too many devices, because the servers would refuse the whole node. */
+  #withinLimits(groups: readonly NodeDeviceResource[]): NodeDeviceResource[] {
+    const { models, instances } = nodeDeviceLimits;
+    let count = 0;
+    const kept = groups.slice(0, models).filter((group) => (count += group.instances?.length ?? 0) <= instances);
+    const left = groups[kept.length];
+    if (left && !this.#hasWarned)
+      this.#logger.log("warn", `the device ${deviceModelName(left)} and those after it are not offered to jobs`, {
+        hint: `a node may have ${models} models and ${instances} instances; configure its plugins to report fewer`,
+      });
+    this.#hasWarned = left !== undefined;
+    return kept;
   }
 
   /** Prepares the devices that the scheduler has given to a task. */

@@ -40,7 +40,7 @@ export async function createDrivers(config: ClientConfig, shared: Shared): Promi
   const external = await startPlugins(config, context);
   if (!external.ok) return external;
   for (const driver of external.value.drivers) drivers.set(driver.name, driver);
-  const devices = new NodeDevices(external.value.deviceSources);
+  const devices = new NodeDevices(external.value.deviceSources, shared.logger);
   return ok({ drivers, devices, helpersEnded: () => external.value.ended() });
 }
 

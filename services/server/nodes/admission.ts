@@ -1,14 +1,11 @@
 import { err, isUuid, ok, type Result } from "#core/base";
-import { type Node, nodeEligibilities } from "#core/model";
+import { type Node, nodeDeviceLimits, nodeEligibilities } from "#core/model";
 
 /**
  * The maximum length of a node's name, datacenter, class and pool. These become part of evaluations. With a longer one,
  * the evaluation of any job could exceed the size of a log entry, and the job would never be scheduled.
  */
 const NAME_LENGTH_MAX = 512;
-/** The scheduler goes through all instances of a node for each `device` block and each placement, without a pause. */
-const DEVICE_MODELS_MAX = 64;
-const DEVICE_INSTANCES_MAX = 1024;
 const names = [
   ["Datacenter", "datacenter"],
   ["NodeClass", "nodeClass"],
@@ -27,10 +24,10 @@ export function admitNode(node: Node): Result<void> {
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
   const models = node.nodeResources?.devices ?? [];
   const instances = models.reduce((sum, model) => sum + (model.instances?.length ?? 0), 0);
-  if (models.length > DEVICE_MODELS_MAX || instances > DEVICE_INSTANCES_MAX)
+  if (models.length > nodeDeviceLimits.models || instances > nodeDeviceLimits.instances)
     return refuse(
       "NodeResources.Devices",
-      `it must have at most ${DEVICE_MODELS_MAX} models and ${DEVICE_INSTANCES_MAX} instances`,
+      `it must have at most ${nodeDeviceLimits.models} models and ${nodeDeviceLimits.instances} instances`,
     );
   return ok(undefined);
 }
