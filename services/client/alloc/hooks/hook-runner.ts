@@ -161,7 +161,9 @@ export class HookRunner {
 
 export function combined<Base extends Additions>(base: Base, added: Additions): Base {
   const mounts = [...(base.mounts ?? []), ...(added.mounts ?? [])];
-  return { ...base, ...added, env: { ...base.env, ...added.env }, mounts };
+  // The variables of a device plugin may decide which devices a container gets, so no template may replace them.
+  const env = { ...base.env, ...added.env, ...base.deviceEnv };
+  return { ...base, ...added, env, mounts };
 }
 
 function isCurrent(hook: Hook<never, never, unknown>, { done, state }: HookRecord): boolean {
