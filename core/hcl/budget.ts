@@ -13,8 +13,8 @@ export class Budget {
   #stringUnits: number = limits.stringUnits;
 
   /** Creates the budget for a file of `textLength` characters. Each character allows one more step. */
-  constructor(textLength: number = 0) {
-    this.#steps = limits.steps + textLength;
+  constructor(textLength: number = 0, baseSteps: number = limits.steps) {
+    this.#steps = baseSteps + textLength;
   }
 
   #source: Source | undefined;

@@ -78,6 +78,29 @@ test.each([
   expect(configDecoder("lxc", text)).toMatchObject({ failure: { code: "corrupt" } });
 });
 
+test.each([
+  "1",
+  "-1",
+  "0.1",
+  "-0.1",
+  `[${"0.1,".repeat(50)}]`,
+  "[]",
+  '""',
+  '"5m"',
+  "[1,2,3]",
+  "{a={b=[true]}}",
+  "18446744073709551615",
+])("%s can be a default", (value) => {
+  expect(configDecoder("lxc", JSON.stringify({ literal: { value } })).ok).toBe(true);
+});
+
+test.each([
+  "[for l in [[1,1,1,1,1,1,1,1,1,1]]: [for a in l: [for a in l: [for a in l: [for a in l: 1]]]]]",
+  `${"[for a in ".repeat(16)}[1]${": [a, a]]".repeat(16)}`,
+])("a node cannot keep a server busy with the default %s", (value) => {
+  expect(configDecoder("lxc", JSON.stringify({ literal: { value } }))).toMatchObject({ failure: { code: "corrupt" } });
+});
+
 test("MessagePack keeps integers apart from floats, and sorts keys", () => {
   const bytes = messagePack({ b: [null, true, -2, 0.5], a: new ExactNumber("9007199254740993") });
   expect(toHex(bytes)).toBe("82a161d30020000000000001a16294c0c3d3fffffffffffffffecb3fe0000000000000");

@@ -1,5 +1,6 @@
 import { ExactNumber } from "#core/base";
 import {
+  Budget,
   convert,
   Diagnostics,
   dynamicType,
@@ -17,6 +18,10 @@ import {
   unknownValue,
   type Value,
 } from "#core/hcl";
+
+/** These steps suffice for a list of fractions, but not for nested loops, of which a schema could hold hundreds. */
+const LITERAL_STEPS = 256;
+const LITERAL_STEPS_PER_CHARACTER = 20;
 
 export type ConfigBody = Readonly<Record<string, unknown>>;
 
@@ -66,12 +71,14 @@ export function typeIn(text: string): Type {
   return type;
 }
 
-/** Evaluates a constant expression of HCL. Throws if it is invalid. */
+/** Evaluates a constant expression of HCL. Throws if it is invalid, or costs much more than its length. */
 export function literalIn(text: string): Plain {
   const { expression, source, diagnostics: syntax } = parseExpressionText(text, "schema");
   const diagnostics = new Diagnostics(source);
-  const value = expression && new Evaluator(source, { diagnostics }).evaluate(expression, emptyScope);
+  const budget = new Budget(0, LITERAL_STEPS + LITERAL_STEPS_PER_CHARACTER * text.length);
+  const value = expression && new Evaluator(source, { diagnostics, budget }).evaluate(expression, emptyScope);
   if (value === undefined || hasErrors([...syntax, ...diagnostics.sorted()]))
     throw new Error(`${JSON.stringify(text)} is not a constant`);
+  budget.walk(value);
   return plainValue(value);
 }
