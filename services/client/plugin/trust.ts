@@ -1,5 +1,5 @@
-import { realpathSync, statSync } from "node:fs";
-import { dirname } from "node:path";
+import { lstatSync, readlinkSync, realpathSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { err, failureOf, ok, type Result } from "#core/base";
 
 const GROUP_MAY_WRITE = 0o020;
@@ -12,8 +12,8 @@ const STICKY = 0o1000;
  */
 export function trustedProgram(program: string): Result<string> {
   try {
-    const [file, folder] = [realpathSync(program), realpathSync(dirname(program))];
-    const above = [...foldersAbove(file), ...foldersAbove(folder)];
+    const [file, folder] = [realpathSync.native(program), realpathSync.native(dirname(program))];
+    const above = entriesOnTheWayTo(resolve(program));
     // In a sticky folder such as /tmp, others can add files but cannot replace ours. That is harmless only further up.
     const refusals = [refuse(file, 0), refuse(folder, 0), ...above.map((path) => refuse(path, STICKY))];
     return refusals.find((refusal) => refusal !== undefined) ?? ok(file);
@@ -22,19 +22,28 @@ export function trustedProgram(program: string): Result<string> {
   }
 }
 
-function foldersAbove(path: string): string[] {
-  return dirname(path) === path ? [] : [dirname(path), ...foldersAbove(dirname(path))];
+/** Includes links and the folders that contain them, because whoever can replace a link chooses the program. */
+function entriesOnTheWayTo(path: string): string[] {
+  if (dirname(path) === path) return [path];
+  const folder = realpathSync.native(dirname(path));
+  const entry = join(folder, basename(path));
+  const entries = [entry, ...entriesOnTheWayTo(dirname(path))];
+  if (!lstatSync(entry).isSymbolicLink()) return entries;
+  const target = readlinkSync(entry);
+  // `join` would remove each `..` before the links in front of it have been followed.
+  return [...entries, ...entriesOnTheWayTo(isAbsolute(target) ? target : `${folder}/${target}`)];
 }
 
 function refuse(path: string, safeMode: number): Result<never> | undefined {
-  const { uid, gid, mode } = statSync(path);
+  const entry = lstatSync(path);
+  const { uid, gid, mode } = entry;
   const ownUid = process.geteuid?.() ?? uid;
   if (uid !== 0 && uid !== ownUid)
     return err("denied", `${path} belongs to another user (${uid})`, {
-      hint: `run \`chown ${ownUid} ${path}\` if you trust its content`,
+      hint: `run \`chown -h ${ownUid} ${path}\` if you trust its content`,
     });
   const isOpen = (mode & (OTHERS_MAY_WRITE | (gid === 0 ? 0 : GROUP_MAY_WRITE))) !== 0;
-  if (!isOpen || (mode & safeMode) !== 0) return undefined;
+  if (!isOpen || entry.isSymbolicLink() || (mode & safeMode) !== 0) return undefined;
   return err("denied", `other users may write to ${path}`, {
     hint: `run \`chmod go-w ${path}\` if you trust its content`,
   });
