@@ -28,6 +28,7 @@ import { PluginRun, type RunRecord, runRecords } from "./run.ts";
 import { cgroupOf, openPipes } from "./surroundings.ts";
 import { taskIdOf, taskOf } from "./task.ts";
 import { UsageMeter } from "./usage.ts";
+import { refuseUser } from "./users.ts";
 
 /** The time for which a start waits for a plugin that is being restarted. */
 const START_CONNECT_MS = 30_000;
@@ -207,7 +208,9 @@ export class PluginDriver implements Driver, PluginRole {
   }
 
   /** Returns the `config` block in the form that the plugin reads, unless the plugin cannot run the task. */
-  #check({ config, network }: LaunchRequest): Result<Uint8Array> {
+  #check({ config, network, user }: LaunchRequest): Result<Uint8Array> {
+    const refusal = refuseUser(this.name, user, this.#context.isolation.clientOptions);
+    if (refusal !== undefined) return err("denied", refusal);
     const { taskSchema, canJoinNetwork } = this.#description as DriverDescription;
     if (network && !canJoinNetwork)
       return err("invalid", `the driver ${this.name} cannot join the network of a group; set network.mode to "host"`);

@@ -225,6 +225,17 @@ suite("an agent", () => {
     expect(eventLines(await node.allocation("renamed", "failed")).join()).toContain('"boxed" is no longer available');
   });
 
+  test("applies user.denylist to the plugins that user.checked_drivers names", async () => {
+    await node.agent.stop();
+    node.configure(`${BLOCKS}client {\noptions = { "user.checked_drivers" = "exec, shell" }\n}\n`);
+    await node.start();
+    for (const [at, User] of ["root", "0:0"].entries())
+      expect(eventLines(await node.run(`denied-${at}`, { ...shell("true"), User }, "failed")).join()).toContain(
+        `running as user "${User}" is disallowed`,
+      );
+    await node.run("unchecked", { Driver: "boxed", Config: { script: "true" }, User: "root" }, "complete");
+  });
+
   test("refuses to start if a plugin block does not fit the schema of the plugin", async () => {
     await node.agent.stop();
     node.configure('plugin "boxed" {\nconfig { greting = "hi" }\n}\n');
