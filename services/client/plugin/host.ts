@@ -60,7 +60,9 @@ function findPlugins(
 ): Plugin[] {
   const records = programRecords(context.stateDirectory);
   const known = records.all();
-  const plugins = files.map((file) => {
+  // The first file with a name gets it. A forgotten copy must not displace the file that has the operator's settings.
+  const ordered = files.toSorted((left, right) => Number(blocks.has(right)) - Number(blocks.has(left)));
+  const plugins = ordered.map((file) => {
     const { args = [], config = {} } = blocks.get(file) ?? {};
     const launch = { program: join(directory, file), args, config: config as PluginLaunch["config"], ports, processor };
     return new Plugin(launch, known.get(file)?.identity, context);

@@ -236,6 +236,14 @@ suite("an agent", () => {
     await node.run("unchecked", { Driver: "boxed", Config: { script: "true" }, User: "root" }, "complete");
   });
 
+  test("prefers the file with a plugin block to a copy without one", async () => {
+    await node.agent.stop();
+    await node.install("driver", "old-copy");
+    node.configure(BLOCKS);
+    await node.start();
+    expect(node.agent.output).toContain('old-copy is not used: shell-driver already provides the driver "shell"');
+  });
+
   test("refuses to start if a plugin block does not fit the schema of the plugin", async () => {
     await node.agent.stop();
     node.configure('plugin "boxed" {\nconfig { greting = "hi" }\n}\n');
