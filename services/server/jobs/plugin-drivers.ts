@@ -7,6 +7,7 @@ import type { Store } from "#core/store";
 /** The maximum number of different schemas of one driver against which a job is checked. */
 const SCHEMAS_MAX = 8;
 const WARNINGS_MAX = 100;
+const MESSAGE_LENGTH_MAX = 500;
 const ACCEPTS_ALL: ConfigDecoder = () => ok(null);
 
 /** The drivers that at least one node has detected, each with the different schemas of its `config` block. */
@@ -46,7 +47,9 @@ export function pluginConfigWarnings(job: JobDraft, drivers: () => NodeDrivers):
       if (first === undefined || first.ok || results.some((result) => result.ok)) continue;
       const { field = "", message } = first.failure;
       const key = /^[\w-]+$/.test(field) && Object.hasOwn(config ?? {}, field) ? `.${field}` : "";
-      warnings.push(`Job.TaskGroups[${at}].Tasks[${index}].Config${key}: ${message}`);
+      // The names in the message come from a node, which must not add warnings or control the user's terminal.
+      const line = message.slice(0, MESSAGE_LENGTH_MAX).replace(/[\p{Cc}\p{Cs}]/gu, " ");
+      warnings.push(`Job.TaskGroups[${at}].Tasks[${index}].Config${key}: ${line}`);
     }
   return warnings;
 }
