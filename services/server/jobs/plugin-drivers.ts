@@ -27,7 +27,9 @@ export function driversOf(store: Store): NodeDrivers {
 
 /** Suggests the driver that a job probably means. The command line knows only the built-in ones. */
 export function driverSuggestion(name: string, drivers: NodeDrivers): string {
-  const meant = nearest(name, [...new Set([...builtInDrivers, ...drivers.keys()])]);
+  const known = [...new Set([...builtInDrivers, ...drivers.keys()])];
+  // The file of a plugin, whose name labels its `plugin` block, usually ends with the name of the driver.
+  const meant = nearest(name, known) ?? known.find((driver) => name.endsWith(`-${driver}`));
   return meant === undefined ? "" : `; did you mean ${JSON.stringify(meant)}?`;
 }
 
