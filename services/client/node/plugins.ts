@@ -71,9 +71,16 @@ function programsIn(directory: string): Result<string[]> {
 function warnOfUnusedBlocks({ directory, blocks }: PluginSettings, files: readonly string[], logger: Logger): void {
   for (const label of blocks.keys()) {
     if (files.includes(label) || builtInDrivers.includes(label.replace(/^nomad-driver-/, ""))) continue;
-    const meant = files.find((file) => file.endsWith(`-${label}`)) ?? nearest(label, [...files, ...builtInDrivers]);
     logger.log("warn", `plugin "${label}" has no effect, because ${directory} has no executable file of that name`, {
-      hint: meant === undefined ? "install the plugin there, or set plugin_dir" : `did you mean "${meant}"?`,
+      hint: hintFor(label, directory, files),
     });
   }
+}
+
+function hintFor(label: string, directory: string, files: readonly string[]): string {
+  const path = join(directory, label);
+  // A downloaded file is not executable.
+  if (existsSync(path) && statSync(path).isFile()) return `run \`chmod +x ${path}\``;
+  const meant = files.find((file) => file.endsWith(`-${label}`)) ?? nearest(label, [...files, ...builtInDrivers]);
+  return meant === undefined ? "install the plugin there, or set plugin_dir" : `did you mean "${meant}"?`;
 }

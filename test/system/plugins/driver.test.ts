@@ -18,6 +18,7 @@ plugin "shell-driver" {
 plugin "boxed" { args = ["-name", "boxed", "-own-network"] }
 plugin "impostor" { args = ["-name", "raw_exec"] }
 plugin "raw-exec" {}
+plugin "downloaded" {}
 `;
 const COUNTER = "echo $$ >pid; n=0; until [ -e stop ]; do n=$((n + 1)); echo $n; sleep 0.05; done; exit 7";
 /** This task writes no output, so it does not die when its pipes are closed. */
@@ -32,6 +33,7 @@ beforeAll(async () => {
   for (const file of ["shell-driver", "boxed", "impostor", "writable"]) await node.install("driver", file);
   chmodSync(join(node.plugins, "writable"), 0o777);
   writeFileSync(join(node.plugins, "backup.sh"), "#!/bin/sh\necho usage\n", { mode: 0o755 });
+  writeFileSync(join(node.plugins, "downloaded"), "", { mode: 0o644 });
   node.configure(BLOCKS);
   await node.start();
 }, BUILD_MS);
@@ -75,6 +77,7 @@ suite("a driver plugin", () => {
   test.each([
     /writable is not used: other users may write to .*chmod go-w/,
     /backup.sh is not used: it (printed "usage"|exited with code 0)/,
+    /plugin "downloaded" has no effect.*chmod \+x/,
     /impostor is not used: Drover itself already provides the driver "raw_exec"/,
     /plugin "raw-exec" has no effect.*\n?.*did you mean \\?"raw_exec/,
   ])("that cannot be used is explained: %s", (text) => {
