@@ -87,7 +87,9 @@ async function acceptsPrefix(context: Context, id: string): Promise<boolean> {
 /** A complete evaluation does not mean that the tasks have ended. They may be slow, or their node may be away. */
 async function hintAtRemaining(context: Context, id: string, namespace: string): Promise<void> {
   if (context.program === product.compatibleName) return;
-  const allocs = await context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });
+  // The allocations of a purged job are listed only with `all`.
+  const query = { namespace, all: true };
+  const allocs = await context.api.list("job.allocations", AllocListStub, { params: { id }, query });
   const running = allocs.ok ? allocs.value.filter(({ clientStatus }) => clientStatus === "running") : [];
   const [first] = running;
   if (first === undefined) return;

@@ -69,9 +69,12 @@ test("a rollout says that a task crashes before its attempts are used up, even i
   expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
 });
 
-test("a stop says that allocations have not ended yet", async () => {
-  await runUntil("Started", "slow", writeJob("slow", "exec sleep 600", 1e9, { ShutdownDelay: 5e9 }));
-  const { code, out } = await cli("job", "stop", "slow");
+test.each([
+  ["slow", []],
+  ["purged", ["-purge"]],
+])("a stop says that allocations of the %s job have not ended yet", async (id, flags) => {
+  await runUntil("Started", id, writeJob(id, "exec sleep 600", 1e9, { ShutdownDelay: 5e9 }));
+  const { code, out } = await cli("job", "stop", ...flags, id);
   expect([code, out]).toEqual([0, expect.stringContaining("hint: 1 allocation has not ended yet")]);
 });
 
