@@ -31,6 +31,8 @@ export interface ExplainScope {
   readonly group: TaskGroup | undefined;
   /** The slot of the only node to explain, or undefined for all nodes. */
   readonly node: number | undefined;
+  /** Whether a node is connected. Only the leader knows that. */
+  readonly isConnected?: ((nodeId: string) => boolean) | undefined;
 }
 
 /**
@@ -75,7 +77,8 @@ function* explainGroups(
   return explained;
 }
 
-function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: number): Steps<Situation> {
+function* situationOf(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<Situation> {
+  const { group, isConnected = () => true } = scope;
   const evaluation = newEvaluation(job, "job-register", { id: NO_ID, nowMs });
   const decision = yield* scheduleInSteps(evaluation, { store, nowMs, random: new Prng(1) });
   yield;
@@ -85,7 +88,7 @@ function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: nu
     slotsOfGroup.get(store.allocations.groupAt(slot))?.push(slot);
   const slots = [...slotsOfGroup.values()].flat();
   const changing = new Set([...decision.stopped.map(({ slot }) => slot), ...decision.moved]);
-  return { store, job, groups, slots, slotsOfGroup, decision, changing, nowMs };
+  return { store, job, groups, slots, slotsOfGroup, decision, changing, nowMs, isConnected };
 }
 
 /**
@@ -113,6 +116,8 @@ function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   if (unplaced > 0) return `${unplaced} of ${allocationsText(wanted)} ${unplaced === 1 ? "has" : "have"} no place.`;
   if (wanted === 0) return isSystemJob(job) ? "No node may run the job now." : "The job asks for no allocations.";
   if (job.type !== "service" && complete > 0 && complete >= wanted) return "The job is complete.";
+  if (running >= wanted && waits.some(({ kind }) => kind === "node-connection"))
+    return "The job was last reported as running, but a node is not connected.";
   if (running >= wanted && waits.some(({ kind }) => kind === "task-paused")) return "The job has paused tasks.";
   if (running >= wanted && waits.some(({ kind }) => kind === "task-restart"))
     return "The job has a task that has exited.";

@@ -20,6 +20,7 @@ export interface Situation {
   /** The slots of the allocations that the scheduler would stop, replace or update now. */
   readonly changing: ReadonlySet<number>;
   readonly nowMs: number;
+  readonly isConnected: (nodeId: string) => boolean;
 }
 
 /** A node, together with the job and group whose obstacles on that node are being explained. */

@@ -14,6 +14,7 @@ import {
   UpdateStrategy,
 } from "#core/model";
 import { packReport } from "#core/rpc";
+import { withoutPauses } from "#core/scheduler";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 import { regionBook, RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
@@ -299,4 +300,15 @@ test("a task that its driver cannot start is explained with the error of the dri
     { type: "Restarting", displayMessage: "Task restarting in 15s" },
   ]);
   expect(lines[1]).toContain('Task "main" reported: the folder /nope does not exist');
+});
+
+test("a ready node that is not connected is named", () => {
+  const book = regionBook([sampleNode(1)], [web("a", 1)]);
+  book.run();
+  book.report("running", book.slots());
+  const scope = { group: undefined, node: undefined, isConnected: () => false };
+  const steps = explainJob(book.store, book.store.job("default", "web") as Job, scope, book.nowMs());
+  const lines = linesOf(withoutPauses(steps));
+  expect(lines[0]).toBe("The job was last reported as running, but a node is not connected.");
+  expect(lines.at(-1)).toContain("Node node-1 of allocation ID counts as ready, but is not connected.");
 });

@@ -74,6 +74,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     deploymentWaits,
     regionWaits,
     checkWaits,
+    connectionWaits,
     startingWaits,
     pausedTaskWaits,
     restartWaits,
@@ -173,6 +174,18 @@ function seeWhy({ allocations }: Store, slot: number): string {
 function replacementMs(store: Store, slot: number): number | undefined {
   const followUp = store.evaluations.get(store.controlAt(slot).followupEvalId);
   return followUp?.status === "pending" ? followUp.waitUntilMs : undefined;
+}
+
+/** Reports one node that counts as ready without a connection, as nodes do for a while after a server has restarted. */
+function connectionWaits({ store: { allocations, nodes }, slots, isConnected }: Situation): JobWait[] {
+  for (const slot of slots) {
+    const node = nodes.at(allocations.columns.node.get(slot));
+    if (!allocations.isLiveAt(slot) || node?.status !== "ready" || isConnected(node.id)) continue;
+    const message = `Node ${node.name} of allocation ${shortId(allocations.idAt(slot))} counts as ready, but is not connected. It may not have reconnected since a server restarted.`;
+    const remedy = "Check that its agent runs and can reach the servers. Otherwise the node will be marked as down.";
+    return [empty(JobWait, { kind: "node-connection", message, remedy })];
+  }
+  return [];
 }
 
 function startingWaits({ store, slots }: Situation): JobWait[] {

@@ -10,6 +10,7 @@ export interface ExplainRequest {
   readonly jobId: string;
   readonly group: string;
   readonly nodeId: string;
+  readonly isConnected?: ExplainScope["isConnected"];
 }
 
 interface ExplainPorts {
@@ -29,7 +30,8 @@ export async function explain(question: ExplainRequest, ports: ExplainPorts): Pr
   if (!scope.ok) return scope;
   // Keep the store from reusing slots until all steps are done, because the steps refer to rows by slot.
   const held = store.hold();
-  const steps = untilAborted(explainJob(store, job, scope.value, clock.nowMs()), signal);
+  const { isConnected } = question;
+  const steps = untilAborted(explainJob(store, job, { ...scope.value, isConnected }, clock.nowMs()), signal);
   return inTurns(steps, ports).finally(() => held[Symbol.dispose]());
 }
 

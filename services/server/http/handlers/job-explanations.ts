@@ -13,6 +13,8 @@ const why: Handler = async (request, ports) => {
     jobId: params["id"] ?? "",
     group: query("group") ?? "",
     nodeId: query("node") ?? "",
+    // A stale read may be answered by a follower, to which no node is connected.
+    isConnected: (nodeId: string) => request.options.allowStale || ports.clients.isConnected(nodeId),
   };
   const store = ports.state.store();
   const index = request.sees ? (store.job(namespace, question.jobId)?.modifyIndex ?? 0) : store.lastIndex;
