@@ -18,7 +18,7 @@ const allocationReportFields = {
   clientStatus: word(2, clientStatuses),
   /** Whether the allocation is healthy for the purposes of its deployment. It is null until the node has decided. */
   isHealthy: bool(3, { nullable: true }),
-  /** Holds an `AllocationDetails` in binary form. The servers do not look inside. */
+  /** Holds an `AllocationDetails` in binary form. The state machine does not look inside. */
   details: bytes(4, { borrowed: true }),
   /** The services that the allocation offers now. Null means that they have not changed since the last report. */
   services: list(

@@ -27,8 +27,8 @@ const DETAILS_BYTES_MAX = 120 * 1024;
 const SERVICE_BYTES = 16;
 
 /**
- * Packs the news about an allocation into a report. The servers read only the status and the health. The rest is in
- * binary form, which they store without reading.
+ * Packs the news about an allocation into a report. The state machine reads only the status and the health. The rest
+ * is in binary form, which it stores without reading.
  */
 export function packReport(news: AllocationNews): AllocationReport {
   const { id, clientStatus, deploymentStatus, services = null } = news;

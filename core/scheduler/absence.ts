@@ -1,4 +1,4 @@
-import type { TaskGroup } from "#core/model";
+import { hasFinishedWork, isBatchJob, type TaskGroup } from "#core/model";
 import { absenceEndMs, absenceRules, readAllocation, type Store } from "#core/store";
 
 /**
@@ -93,6 +93,8 @@ function isPreferred(store: Store, original: number, replacement: number, option
   if (isDone(replacement)) return false;
   if (isDone(original)) return true;
   if (isOutdated(original) && !isOutdated(replacement)) return false;
+  if (isFinishing(store, replacement)) return false;
+  if (isFinishing(store, original)) return true;
   if (allocations.clientAt(replacement) === "failed" || whereaboutsOf(store, replacement, nowMs) !== "here")
     return true;
   switch (group.disconnect?.reconcile) {
@@ -105,6 +107,13 @@ function isPreferred(store: Store, original: number, replacement: number, option
     default:
       return scoreOf(store, original) >= scoreOf(store, replacement);
   }
+}
+
+/** Whether a batch allocation has done its work, and only tasks such as its poststop tasks are left. */
+function isFinishing(store: Store, slot: number): boolean {
+  const version = store.allocations.versionAt(slot);
+  if (!isBatchJob(version.job) || store.allocations.clientAt(slot) !== "running") return false;
+  return hasFinishedWork(version, readAllocation(store, slot).alloc.taskStates);
 }
 
 /** The time since which all main tasks of an allocation have been running. */

@@ -1,12 +1,5 @@
 import { assert, err, type Logger, ok, type Result } from "#core/base";
-import {
-  type Allocation,
-  type CheckResult,
-  isBatchJob,
-  type Job,
-  type TaskGroup,
-  type UpdateStrategy,
-} from "#core/model";
+import { type Allocation, type CheckResult, hasFinishedWork, isBatchJob, type Job, type TaskGroup } from "#core/model";
 import type { Check } from "#core/discovery";
 import {
   type AllocEffect,
@@ -32,7 +25,7 @@ import { hookList } from "./hooks/list.ts";
 import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
-import { rulesOf } from "./rules.ts";
+import { healthRulesOf, rulesOf } from "./rules.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
@@ -143,11 +136,17 @@ export class AllocRunner {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
+  /** Whether the batch work is done. Sidecars, poststart tasks and poststop tasks may still run. */
+  get hasFinishedWork(): boolean {
+    return hasFinishedWork(this.#inJob(), this.#machine.taskStates());
+  }
+
   get report(): AllocReport {
     const allocation = this.#allocation;
+    const isLost = allocation.clientStatus === "lost" && !this.hasFinishedWork;
     return {
       allocation,
-      status: allocation.clientStatus === "lost" ? this.#machine.statusOfLost() : this.#machine.status(),
+      status: isLost ? this.#machine.statusOfLost() : this.#machine.status(),
       taskStates: this.#machine.taskStates(),
       network: this.#services.network,
       services: this.#services.offered(this.#group),
@@ -177,10 +176,11 @@ export class AllocRunner {
   /**
    * Stops the allocation if the servers no longer want it. Lost batch work may have finished while no agent ran, and a
    * stop would make it count as interrupted. It is therefore left alone while `isUnsure`; call this again afterwards.
+   * If it has finished, its remaining tasks end as they would have if the node had not been away.
    */
   stopIfUnwanted(): void {
     const { clientStatus, desiredTransition } = this.#allocation;
-    const mayHaveFinished = clientStatus === "lost" && isBatchJob(this.#job) && this.isUnsure;
+    const mayHaveFinished = clientStatus === "lost" && isBatchJob(this.#job) && (this.isUnsure || this.hasFinishedWork);
     if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
@@ -396,7 +396,7 @@ export class AllocRunner {
    */
   #judgeHealth(): void {
     const { deploymentStatus } = this.#allocation;
-    const rules = this.#healthRules();
+    const rules = healthRulesOf(this.#inJob());
     if (rules === null || rules.healthCheck === "manual") return;
     if (typeof deploymentStatus?.healthy === "boolean" || this.#machine.beganAtMs === 0) return;
     const { tasks } = this.#machine;
@@ -413,13 +413,9 @@ export class AllocRunner {
 
   get #awaitsHealth(): boolean {
     return (
-      this.#healthRules()?.healthCheck === "checks" && typeof this.#allocation.deploymentStatus?.healthy !== "boolean"
+      healthRulesOf(this.#inJob())?.healthCheck === "checks" &&
+      typeof this.#allocation.deploymentStatus?.healthy !== "boolean"
     );
-  }
-
-  #healthRules(): Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "healthyDeadlineNs"> | null {
-    if (this.#allocation.deploymentId !== "") return this.#group.update;
-    return this.#job.type === "service" ? this.#group.migrate : null;
   }
 
   #decideHealth(healthy: boolean): void {

@@ -194,6 +194,15 @@ export class Allocations {
     for (const { report } of this.all) this.#report(report);
   }
 
+  /** Reports finished work again while its last tasks run, because the servers may have counted it as lost since. */
+  repeatFinishedWork(): void {
+    for (const runner of this.all) {
+      if (runner.isDone || !runner.hasFinishedWork) continue;
+      this.#options.forget(runner.allocation.id);
+      this.#report(runner.report);
+    }
+  }
+
   /**
    * Reports an allocation again if the servers have it in an older state. They may have missed a report, may have been restored
    * from a backup, or may not have reached this node for a while.
@@ -207,15 +216,16 @@ export class Allocations {
 
   /**
    * Reports the state of an allocation. If the servers already count it as lost, only its end is reported, and not that
-   * it still runs. Completed work does not wait for its hooks to be undone, because the node may be ready before that.
+   * it still runs. Finished work does not wait for its other tasks or hooks, because the node may be ready before that.
    */
   #report(report: AllocReport): void {
     const { id, clientStatus } = report.allocation;
     // Any allocation may be lost until the first batch says otherwise. A report that it runs would replace that status,
     // and the servers would then take the end of its work for the result of their stop.
     if (!this.#isInformed && !hasEnded(report.status.status)) return;
-    const isOver = report.status.status === "complete" || this.#runners.get(id)?.isDone === true;
-    if (clientStatus === "lost" && !isOver) this.#options.forget(id);
+    const runner = this.#runners.get(id);
+    const isHeld = clientStatus === "lost" && report.status.status !== "complete";
+    if (isHeld && !runner?.isDone && !runner?.hasFinishedWork) this.#options.forget(id);
     else this.#options.report(withListedEnd(report));
   }
 
@@ -314,7 +324,7 @@ export class Allocations {
    * disk could not sync the end before it was reported. The tasks would otherwise do their work a second time.
    */
   #catchUp(runner: AllocRunner): void {
-    if (hasEnded(runner.report.status.status)) return;
+    if (hasEnded(runner.report.status.status) || runner.hasFinishedWork) return;
     const { id: allocId, name } = runner.allocation;
     this.#logger.log("warn", `${name} stops: the servers know of its end, but this node has not stored it`, {
       allocId,

@@ -436,6 +436,7 @@ export class ClientNode {
         if (batch.isFull) this.#listed();
       });
     });
+    this.allocations.repeatFinishedWork();
     this.#settle();
   }
 

@@ -14,6 +14,7 @@ import {
 import { reportBytes } from "#core/rpc";
 import { RECORD_BYTES_MAX, type Store } from "#core/store";
 import { proposeWith } from "#server/leader";
+import { withLostWorkSettled } from "./lost-work.ts";
 
 /** Reports that arrive within this time are written to the log together. */
 const GATHER_MS = 50;
@@ -111,8 +112,10 @@ export class Reports {
    * Writes reports together with the evaluations that they cause. If the evaluations were written separately, a crash
    * between the two writes could lose them.
    */
-  #write(nodes: readonly NodeReport[]): Promise<Result<void>> {
-    const evaluations = evaluationsAfter(this.#ports.store(), nodes, this.#ports);
+  #write(sent: readonly NodeReport[]): Promise<Result<void>> {
+    const store = this.#ports.store();
+    const nodes = sent.map(({ nodeId, reports }) => ({ nodeId, reports: withLostWorkSettled(store, reports ?? []) }));
+    const evaluations = evaluationsAfter(store, nodes, this.#ports);
     const commandOf = (together: readonly Evaluation[]): Command => ({
       name: "nodeReports",
       payload: { nodes, evaluations: together },

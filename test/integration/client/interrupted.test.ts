@@ -3,7 +3,7 @@ import { existsSync, fsyncSync, mkdirSync, readdirSync, readFileSync, rmSync, st
 import { type FileHandle, open as openFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import type { Allocation } from "#core/model";
+import type { Allocation, Task } from "#core/model";
 import { type ClientConfig, ClientNode } from "#client/node";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
@@ -162,10 +162,11 @@ test("an allocation whose state cannot be removed is collected later", async () 
   expect(await client.garbage.collectAll()).toBe(1);
 });
 
+const UNTIL_GO = "while [ ! -e go ]; do sleep 0.05; done";
+
 /** Lets the servers give up on a batch allocation while no agent runs. Its task ends when the file `go` exists. */
-async function loseWhileAway(): Promise<{ readonly allocation: Allocation; readonly go: string }> {
-  const task = shellTask("main", "while [ ! -e go ]; do sleep 0.05; done");
-  const allocation = allocationOf(newId(1), jobOf("once", "batch", [task]));
+async function loseWhileAway(...others: Task[]): Promise<{ readonly allocation: Allocation; readonly go: string }> {
+  const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", UNTIL_GO), ...others]));
   servers.place(allocation);
   await reached(allocation, "running");
   await leaveRunning();
@@ -185,13 +186,18 @@ async function openWithLateRecovery({ id }: Allocation): Promise<void> {
   client = await open();
 }
 
-test("lost batch work that finished while no agent ran is reported as complete", async () => {
-  const { allocation, go } = await loseWhileAway();
+/** Lets the only running task end while no agent runs. */
+async function finishUnseen(go: string): Promise<void> {
   const link = new SupervisorLink({ directory: join(config.stateDirectory, "supervisor"), timers: realTimers, logger });
   await new Promise((exited) => {
     void link.attach(link.runIds[0] ?? "", { exited }).then(() => writeFileSync(go, ""));
   });
   link.close();
+}
+
+test("lost batch work that finished while no agent ran is reported as complete", async () => {
+  const { allocation, go } = await loseWhileAway();
+  await finishUnseen(go);
   await openWithLateRecovery(allocation);
   await eventually("the node is ready", () => client.isReady);
   expect(servers.updates.get(allocation.id)?.clientStatus).toBe("complete");
@@ -213,3 +219,45 @@ test("an agent does not report lost work as running while it waits for the list 
   await reached(allocation, "lost");
   expect(servers.history.map(({ clientStatus }) => clientStatus)).toEqual(["lost"]);
 });
+
+const hookTask = (hook: "poststart" | "poststop") => shellTask(hook, UNTIL_GO, { lifecycle: { hook, sidecar: false } });
+const stateOf = ({ id }: Allocation, task: string) => servers.updates.get(id)?.taskStates?.[task];
+
+/** Waits until a task runs, and lets it end. */
+async function release(allocation: Allocation, task: string): Promise<void> {
+  await eventually(`${task} runs`, () => stateOf(allocation, task)?.state === "running");
+  writeFileSync(join(config.allocDirectory, allocation.id, task, "go"), "");
+  await eventually(`${task} has ended`, () => stateOf(allocation, task)?.state === "dead");
+}
+
+test("lost batch work that finished while no agent ran is reported before its poststop task ends", async () => {
+  const { allocation, go } = await loseWhileAway(hookTask("poststop"));
+  await finishUnseen(go);
+  await openWithLateRecovery(allocation);
+  await eventually("the node is ready", () => client.isReady);
+  expect(stateOf(allocation, "main")?.state).toBe("dead");
+  await release(allocation, "poststop");
+  expect(servers.updates.get(allocation.id)?.clientStatus).toBe("complete");
+});
+
+test.each(["poststart", "poststop"] as const)(
+  "a node that was cut off reports finished work again before it is ready, and lets its %s task end",
+  async (hook) => {
+    const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", UNTIL_GO), hookTask(hook)]));
+    servers.place(allocation);
+    await release(allocation, "main");
+    await eventually("the hook runs", () => stateOf(allocation, hook)?.state === "running");
+    servers.isAway = true;
+    await eventually("the node has noticed", () => !client.isReady);
+    servers.updates.clear();
+    servers.isAway = false;
+    await eventually("the node is ready", () => client.isReady);
+    expect(stateOf(allocation, "main")?.state).toBe("dead");
+    servers.place({ ...allocation, desiredStatus: "stop", clientStatus: "lost" });
+    servers.place({ ...allocation, clientStatus: "complete" });
+    await runProbe();
+    await release(allocation, hook);
+    expect(stateOf(allocation, hook)?.events?.map(({ type }) => type)).not.toContain("Killing");
+    expect(servers.updates.get(allocation.id)?.clientStatus).toBe("complete");
+  },
+);

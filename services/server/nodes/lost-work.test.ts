@@ -1,0 +1,182 @@
+/** Runs the real task machines against the real leader, for each way in which a node can return with batch work. */
+import { describe, expect, test } from "vitest";
+import { Prng } from "#core/base";
+import { DisconnectStrategy, type Job, type Task, type TaskGroup } from "#core/model";
+import { packReport } from "#core/rpc";
+import { AllocMachine, type AllocSnapshot, type TaskInput, type TaskSpec, taskSpec } from "#core/runner";
+import { empty } from "#core/schema";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+
+const LIMITS = { maxKillTimeoutNs: 30e9, defaultKillSignal: "SIGTERM", localTimeZone: () => "UTC" };
+const RULES = { shutdownDelayNs: 0, maxRunDurationNs: 0 };
+const SUCCESS: TaskInput = { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } };
+
+const main = sampleTask({ name: "main" });
+const other = (hook: "prestart" | "poststart" | "poststop", sidecar = false): Task =>
+  sampleTask({ name: "other", lifecycle: { hook, sidecar } });
+const lifecycles = new Map<string, Task[]>([
+  ["no other task", [main]],
+  ["a poststop task", [main, other("poststop")]],
+  ["a poststart task", [main, other("poststart")]],
+  ["a prestart sidecar", [main, other("prestart", true)]],
+  ["a poststart sidecar", [main, other("poststart", true)]],
+  ["a leader", [{ ...main, leader: true }, sampleTask({ name: "other" })]],
+]);
+
+/** A region whose first node runs the only allocation of a job. */
+class Region extends ManualLeader {
+  readonly #specs: readonly TaskSpec[];
+  readonly #job: Job;
+  /** The numbers of the nodes that send heartbeats. */
+  readonly #present = new Set<number>();
+  #machine: AllocMachine;
+
+  constructor(type: Job["type"], known: Partial<TaskGroup>) {
+    super();
+    const group = sampleGroup({ count: 1, update: null, ...known });
+    this.#job = sampleJob({ type, taskGroups: [group] });
+    this.#specs = (group.tasks ?? []).map((task) => taskSpec(this.#job, group, task, LIMITS));
+    this.#machine = new AllocMachine(this.#specs, RULES, new Prng(1), 1);
+  }
+
+  get statuses(): string[] {
+    const { allocations } = this.store;
+    return this.#slots.map((slot) => `${allocations.desiredAt(slot)} ${allocations.clientAt(slot)}`);
+  }
+
+  get #slots(): number[] {
+    return this.store.allocations.ofJob("default", "web");
+  }
+
+  async start(): Promise<void> {
+    this.leader.lead(true);
+    await this.pass(2);
+    await this.join(1);
+    const options = { enforceIndex: false, jobModifyIndex: 0, preserveCounts: false, preserveResources: false };
+    const evaluation = sampleEvaluation({ type: this.#job.type });
+    const payload = { ...options, job: this.#job, evaluation, submission: null, trackedVersions: 6 };
+    await this.propose({ name: "jobRegister", payload });
+    await this.pass(2);
+    this.#machine.begin(1);
+    this.#startDue();
+    await this.report();
+  }
+
+  async join(number: number): Promise<void> {
+    await this.nodes.register(sampleNode(number));
+    if (number === 1 && this.#slots.length > 0) await this.report();
+    this.#present.add(number);
+    await this.pass(4);
+  }
+
+  async loseNode(): Promise<void> {
+    this.#present.delete(1);
+    await this.pass(60);
+  }
+
+  async pass(seconds: number): Promise<void> {
+    for (let left = seconds; left > 0; left -= 2) {
+      for (const number of this.#present) await this.nodes.heartbeat(sampleNode(number).id, "s", "ready");
+      await this.clock.pass(2000);
+    }
+  }
+
+  restartAgent(): void {
+    const stored = JSON.parse(JSON.stringify(this.#machine.snapshot())) as AllocSnapshot;
+    this.#machine = new AllocMachine(this.#specs, RULES, new Prng(1), 1, stored);
+    this.#machine.resume(1);
+  }
+
+  stop(): void {
+    this.#machine.stop(false, 1);
+  }
+
+  exit(task: string): void {
+    if (this.#machine.task(task)) this.#machine.step(task, SUCCESS, 1);
+    this.#startDue();
+  }
+
+  async report(): Promise<void> {
+    const { status: clientStatus, description: clientDescription } = this.#machine.status();
+    const id = this.store.allocations.idAt(this.#slots[0] as number);
+    const news = { id, clientStatus, clientDescription, deploymentStatus: null, networkStatus: null };
+    const report = packReport({ ...news, taskStates: this.#machine.taskStates() });
+    const written = this.nodes.report(sampleNode(1).id, "s", [report]);
+    await this.clock.pass(60);
+    expect(await written).toMatchObject({ ok: true });
+  }
+
+  #startDue(): void {
+    const task = [...this.#machine.tasks].find(({ phase }) => phase === "preparing");
+    if (!task) return;
+    this.#machine.step(task.spec.name, { kind: "prepared" }, 1);
+    this.#machine.step(task.spec.name, { kind: "started", run: task.run }, 1);
+    this.#startDue();
+  }
+}
+
+const waitFor = (seconds: number): DisconnectStrategy =>
+  empty(DisconnectStrategy, { lostAfterNs: seconds * 1e9, replace: true, reconcile: "keep_replacement" });
+const disconnects = new Map([
+  ["no disconnect block", null],
+  ["a disconnect block that has expired", waitFor(5)],
+  ["a disconnect block that still waits", waitFor(3600)],
+]);
+const moments = ["before the node is lost", "while the node is away", "right after a late report"] as const;
+
+const cases = (["batch", "sysbatch"] as const).flatMap((type) =>
+  [...disconnects.keys()].flatMap((block) =>
+    moments.flatMap((moment) => ["killed", "cut off"].map((fault) => ({ type, block, moment, fault }))),
+  ),
+);
+
+describe.each([...lifecycles])("a group with %s", (_, tasks) => {
+  test.each(cases)("runs once: $type, $block, agent $fault, main task ends $moment", async (each) => {
+    const region = new Region(each.type, { tasks, disconnect: disconnects.get(each.block) ?? null });
+    await region.start();
+    if (each.moment === "before the node is lost") region.exit("main");
+    await region.report();
+    await region.loseNode();
+    if (each.fault === "killed") region.restartAgent();
+    if (each.moment === "right after a late report") {
+      await region.nodes.register(sampleNode(1));
+      await region.report();
+    }
+    region.exit("main");
+    await region.join(1);
+    expect(region.statuses).toHaveLength(1);
+    region.exit("other");
+    await region.report();
+    await region.pass(4);
+    expect(region.statuses).toEqual(["run complete"]);
+  });
+
+  test("is kept instead of its replacement if its work is finished", async () => {
+    const region = new Region("batch", { tasks, disconnect: waitFor(3600) });
+    await region.start();
+    await region.join(2);
+    await region.loseNode();
+    region.exit("main");
+    await region.join(1);
+    expect(region.statuses).toEqual([expect.stringMatching(/^run /), "stop pending"]);
+  });
+});
+
+test("work runs again if its main task exits with 0 only because it was stopped", async () => {
+  const region = new Region("batch", { tasks: [main, other("poststop")] });
+  await region.start();
+  await region.loseNode();
+  region.stop();
+  region.exit("main");
+  await region.join(1);
+  expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
+
+test("work runs again if only one of its main tasks has finished", async () => {
+  const region = new Region("batch", { tasks: [main, sampleTask({ name: "other" })] });
+  await region.start();
+  await region.loseNode();
+  region.exit("main");
+  await region.join(1);
+  expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
