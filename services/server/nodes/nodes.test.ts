@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { err, ok, Prng, type Result } from "#core/base";
+import { CSIInfo, type Node, TaskCSIPluginConfig } from "#core/model";
+import { empty } from "#core/schema";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 import { Nodes } from "./nodes.ts";
 
 const fleet = Array.from({ length: 100 }, (_, number) => sampleNode(number));
@@ -12,7 +14,10 @@ async function watchedFleet(backlog: number) {
   const leader = { backlog, isLeading: true, confirmation: ok(undefined) as Result<void> };
   const nodes = new Nodes({
     store: () => region.store,
-    propose: () => Promise.resolve(noLeader),
+    async propose(command) {
+      const { outcome, changes } = region.apply(command);
+      return outcome.ok ? ok({ ...outcome.value, index: changes.index }) : outcome;
+    },
     clock,
     random: new Prng(1),
     heard: () => 10_000,
@@ -31,7 +36,7 @@ async function watchedFleet(backlog: number) {
     nodes.changed(region.store.finish());
     return clock.pass(10);
   };
-  return { nodes, leader, clock, sizes, placeEverywhere };
+  return { region, nodes, leader, clock, sizes, placeEverywhere };
 }
 
 test("nodes get their allocations at once while the scheduler keeps up", async () => {
@@ -55,4 +60,26 @@ test("a leader needs no majority to accept a heartbeat, but needs one to refuse 
   expect(await nodes.heartbeat(sampleNode(1).id, "wrong", "ready")).toEqual(noLeader);
   leader.isLeading = false;
   expect(await nodes.heartbeat(sampleNode(1).id, "s", "ready")).toEqual(noLeader);
+});
+
+test("a node counts as an instance of a CSI plugin only if the servers have placed that instance on it", async () => {
+  const { region, nodes } = await watchedFleet(0);
+  const csiPluginConfig = empty(TaskCSIPluginConfig, { id: "disks", type: "node" });
+  const taskGroups = [sampleGroup({ count: 1, tasks: [sampleTask({ csiPluginConfig })] })];
+  region.register(sampleJob({ id: "plugin", taskGroups }));
+  region.run({ jobId: "plugin" });
+  const [{ allocations, nodes: known }, [slot = -1]] = [region.store, region.slots("plugin")];
+  const hostId = known.idAt(allocations.columns.node.get(slot));
+  const acceptedFrom = async (node: Node = sampleNode(0), allocId = allocations.idAt(slot)): Promise<string[][]> => {
+    const info = empty(CSIInfo, { allocId, healthy: true });
+    const plugins = { disks: info, other: info };
+    const registered = await nodes.register({ ...node, csiControllerPlugins: plugins, csiNodePlugins: plugins });
+    expect(registered).toMatchObject({ ok: true });
+    const stored = known.get(node.id);
+    return [stored?.csiControllerPlugins, stored?.csiNodePlugins].map((each) => Object.keys(each ?? {}));
+  };
+  const [host, stranger] = [fleet.find(({ id }) => id === hostId), fleet.find(({ id }) => id !== hostId)];
+  expect(await acceptedFrom(stranger)).toEqual([[], []]);
+  expect(await acceptedFrom(host, "")).toEqual([[], []]);
+  expect(await acceptedFrom(host)).toEqual([[], ["disks"]]);
 });

@@ -5,6 +5,7 @@ import { computedClassOf } from "#core/scheduler";
 import type { ChangeSet } from "#core/store";
 import { type NodeChange, proposeWith } from "#server/leader";
 import { admitNode } from "./admission.ts";
+import { withPlacedCsiPlugins } from "./csi-plugins.ts";
 import { hasChangedForScheduling, isDifferent } from "./facts.ts";
 import { Pushes, type PushesPorts } from "./pushes.ts";
 import { Reports, type ReportsPorts } from "./reports.ts";
@@ -70,7 +71,7 @@ export class Nodes {
     const introduced = checkIntroduction?.();
     if (introduced?.ok === false) return introduced;
     const status = known?.status === "ready" ? "ready" : "initializing";
-    const next: Node = { ...node, computedClass: computedClassOf(node), status };
+    const next: Node = { ...withPlacedCsiPlugins(store, node), computedClass: computedClassOf(node), status };
     if (!known || isDifferent(known, next)) {
       const evaluations = known && hasChangedForScheduling(known, next) ? this.#ports.nodeEvaluations(node.id) : [];
       const writing = proposeWith(this.#ports.propose, evaluations, (together) => ({
