@@ -85,7 +85,7 @@ export const csiPlugin: TaskHook<string> = {
       mounts.push(
         { hostPath: mountsFolder, taskPath: mountsPath, isReadOnly: false, propagation: "bidirectional" },
         // The devices that a controller attaches appear after the container has started.
-        { hostPath: "/dev", taskPath: "/dev", isReadOnly: false, propagation: "private" },
+        { hostPath: "/dev", taskPath: "/dev", isReadOnly: false, propagation: "private", isPrivileged: true },
       );
     const env = Object.hasOwn(task.env ?? {}, "CSI_ENDPOINT") ? {} : { CSI_ENDPOINT: `unix://${socket}` };
     return ok({ env, mounts: isIsolated ? mounts : [] });

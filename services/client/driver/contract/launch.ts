@@ -13,6 +13,8 @@ export interface TaskMount {
   readonly taskPath: string;
   readonly isReadOnly: boolean;
   readonly propagation: "private" | "host-to-task" | "bidirectional";
+  /** Whether the task could take over the node with this mount, so that the operator has to allow it. */
+  readonly isPrivileged?: boolean;
 }
 
 /** A device file of the node that the task may use at `taskPath`. */

@@ -70,7 +70,7 @@ export class Containers {
     const config = readTaskConfig(this.#setup.name, containerTask, request.config);
     if (!config.ok) return config;
     const launch = { ...this.#setup, request, config: config.value };
-    const refusal = policyViolationOf(launch);
+    const refusal = policyViolationOf(launch, request.mounts);
     if (refusal !== undefined) return err("denied", refusal);
     this.#inherited.delete(request.runId);
     this.#holders.add(request.runId);

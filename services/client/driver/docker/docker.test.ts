@@ -43,6 +43,16 @@ test.each<[object, object]>([
   expect(policyViolationOf(policyInput(config, options))).toBeUndefined();
 });
 
+test("a CSI node plugin gets the devices of the node only with allow_privileged", () => {
+  const mount = { hostPath: "/dev", taskPath: "/dev", isReadOnly: false, propagation: "private" } as const;
+  const ofPlugin = [{ ...mount, isPrivileged: true }];
+  expect(policyViolationOf(policyInput({}), ofPlugin)).toContain(
+    "/dev is not allowed on this node; see allow_privileged",
+  );
+  expect(policyViolationOf(policyInput({}, privileged), ofPlugin)).toBeUndefined();
+  expect(policyViolationOf(policyInput({}), [mount])).toBeUndefined();
+});
+
 test("a task may use the node's logging, but not redirect it", () => {
   const ofNode = { logging: { type: "syslog" } };
   const redirected = { logging: { config: { "syslog-address": "unix:///run/docker.sock" } } };

@@ -1,4 +1,5 @@
 import { usualCapabilities } from "#core/drivers";
+import type { TaskMount } from "#client/driver/contract";
 import type { ContainerConfig, Launch } from "./setup.ts";
 
 type PolicyInput = Pick<Launch, "name" | "options" | "config">;
@@ -6,10 +7,13 @@ type PolicyInput = Pick<Launch, "name" | "options" | "config">;
 const PRIVATE_MODES = ["", "private", "none", "shareable"];
 
 /** Says which setting of a task the operator of the node has not allowed, or returns undefined if there is none. */
-export function policyViolationOf({ name, options, config }: PolicyInput): string | undefined {
+export function policyViolationOf(
+  { name, options, config }: PolicyInput,
+  mounts: readonly TaskMount[] = [],
+): string | undefined {
   const refuse = (setting: string, option: string): string =>
     `${setting} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;
-  const privilege = options.allow_privileged ? undefined : privilegeIn(config);
+  const privilege = options.allow_privileged ? undefined : (privilegeIn(config) ?? privilegedMountIn(mounts));
   if (privilege !== undefined) return refuse(privilege, "allow_privileged");
   const allowed = normalised(options.allow_caps);
   const capability = normalised(config.cap_add).find((each) => !covers(allowed, each));
@@ -46,6 +50,11 @@ function privilegeIn(config: ContainerConfig): string | undefined {
   if (Object.keys(config.logging.config).some((key) => /^path\b/i.test(key))) return "a path for logging";
   const option = config.security_opt.find((each) => !/^no-new-privileges(?:[:=]true)?$/.test(each));
   return option === undefined ? undefined : `security_opt "${option}"`;
+}
+
+function privilegedMountIn(mounts: readonly TaskMount[]): string | undefined {
+  const mount = mounts.find(({ isPrivileged }) => isPrivileged);
+  return mount && `access to the node's ${mount.hostPath}`;
 }
 
 /** Lists every capability of the container, so that the defaults of the daemon do not matter. */
