@@ -8,11 +8,11 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { err, ok, REDACTED, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import { pinInside } from "#client/confined";
+import { shownMessage } from "./redaction.ts";
 
 const TIMEOUT_MS = 120_000;
-const MESSAGE_LENGTH_MAX = 500;
 
 /** With these codes, a plugin says that it has not acted. After any other error, it may have. */
 const REFUSALS: ReadonlySet<status> = new Set([
@@ -38,7 +38,7 @@ export interface Endpoint {
 interface CallOptions<Output extends DescMessage> {
   readonly timeoutMs?: number;
   /** The values that must not appear in an error message. */
-  readonly secrets?: Readonly<Record<string, string>> | null;
+  readonly hidden?: readonly string[];
   /** The answer that replaces an error with this code. */
   readonly tolerated?: readonly [code: "NOT_FOUND" | "UNIMPLEMENTED", answer: MessageInitShape<Output>];
 }
@@ -48,7 +48,7 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
   { pluginId, folder, signal }: Endpoint,
   { parent, name, input, output }: DescMethodUnary<Input, Output>,
   request: MessageInitShape<Input>,
-  { timeoutMs = TIMEOUT_MS, secrets, tolerated }: CallOptions<Output> = {},
+  { timeoutMs = TIMEOUT_MS, hidden = [], tolerated }: CallOptions<Output> = {},
 ): Promise<Result<MessageShape<Output>>> {
   // The plugin can write to the folder. Pinning keeps it from redirecting the agent to another socket with a link.
   const pinned = pinInside(folder, "csi.sock");
@@ -84,13 +84,9 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
   if (answer.value) return ok(answer.value);
   const { code = status.UNKNOWN, details = "" } = answer.error ?? {};
   if (tolerated && code === status[tolerated[0]]) return ok(create(output, tolerated[1]));
-  const text = Object.values(secrets ?? {}).reduce(
-    (rest, secret) => (secret === "" ? rest : rest.replaceAll(secret, REDACTED)),
-    details,
-  );
   return err(
     REFUSALS.has(code) ? "invalid" : "unavailable",
-    `${name} of plugin ${pluginId} failed with ${status[code]}: ${text.slice(0, MESSAGE_LENGTH_MAX)}`,
+    `${name} of plugin ${pluginId} failed with ${status[code]}: ${shownMessage(details, hidden)}`,
     {
       hint: `\`drover plugin status ${pluginId}\` lists the allocations whose logs may say more`,
     },

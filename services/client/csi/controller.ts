@@ -6,6 +6,7 @@ import { empty } from "#core/schema";
 import { Controller, type Snapshot } from "#csi/csi";
 import { callPlugin, type Endpoint } from "./connection.ts";
 import { capabilityOf, identityOf, sizeOf } from "./messages.ts";
+import { secretsIn, shownMessage } from "./redaction.ts";
 
 type Answer = Promise<Result<Partial<CsiAnswer>>>;
 const { method } = Controller;
@@ -13,6 +14,7 @@ const { method } = Controller;
 export async function callController(endpoint: Endpoint, info: CSIControllerInfo | null, call: CsiCall): Answer {
   const { operation, volume, claim, snapshot } = call;
   const { volumeId, secrets } = identityOf(volume);
+  const hidden = secretsIn(volume);
   switch (operation) {
     case "create":
       return createVolume(endpoint, volume);
@@ -26,7 +28,7 @@ export async function callController(endpoint: Endpoint, info: CSIControllerInfo
           endpoint,
           method.deleteVolume,
           { volumeId, secrets },
-          { secrets, tolerated: ["NOT_FOUND", {}] },
+          { hidden, tolerated: ["NOT_FOUND", {}] },
         ),
       );
     case "attach":
@@ -37,7 +39,7 @@ export async function callController(endpoint: Endpoint, info: CSIControllerInfo
           endpoint,
           method.controllerUnpublishVolume,
           { volumeId, secrets, nodeId: claim.externalNodeId },
-          { secrets },
+          { hidden },
         ),
       );
     case "list":
@@ -49,18 +51,18 @@ export async function callController(endpoint: Endpoint, info: CSIControllerInfo
         name: snapshot.name,
         parameters: { ...snapshot.parameters },
       };
-      return mapped(await callPlugin(endpoint, method.createSnapshot, request, { secrets }), (answer) => ({
+      return mapped(await callPlugin(endpoint, method.createSnapshot, request, { hidden }), (answer) => ({
         snapshots: snapshotsOf(endpoint, [answer]),
       }));
     }
     case "delete-snapshot":
       return mapped(
-        await callPlugin(endpoint, method.deleteSnapshot, { snapshotId: snapshot.id, secrets }, { secrets }),
+        await callPlugin(endpoint, method.deleteSnapshot, { snapshotId: snapshot.id, secrets }, { hidden }),
       );
     case "list-snapshots": {
       const request = { maxEntries: call.perPage, startingToken: call.nextToken, secrets };
       return mapped(
-        await callPlugin(endpoint, method.listSnapshots, request, { secrets }),
+        await callPlugin(endpoint, method.listSnapshots, request, { hidden }),
         ({ entries, nextToken }) => ({ snapshots: snapshotsOf(endpoint, entries), nextToken }),
       );
     }
@@ -108,7 +110,7 @@ async function createVolume(endpoint: Endpoint, volume: CSIVolume): Answer {
       accessibilityRequirements: { requisite: topologies(wanted.required), preferred: topologies(wanted.preferred) },
     }),
   };
-  const answer = await callPlugin(endpoint, method.createVolume, request, { secrets });
+  const answer = await callPlugin(endpoint, method.createVolume, request, { hidden: secretsIn(volume) });
   if (!answer.ok) return answer;
   const made = answer.value.volume;
   if (!made?.volumeId) return err("invalid", `plugin ${endpoint.pluginId} has not given the volume an id`);
@@ -136,7 +138,7 @@ async function attach(endpoint: Endpoint, info: CSIControllerInfo | null, { volu
     volumeContext: { ...volume.context },
   };
   return mapped(
-    await callPlugin(endpoint, method.controllerPublishVolume, request, { secrets }),
+    await callPlugin(endpoint, method.controllerPublishVolume, request, { hidden: secretsIn(volume) }),
     ({ publishContext }) => ({ publishContext }),
   );
 }
@@ -149,12 +151,13 @@ async function validate(endpoint: Endpoint, volume: CSIVolume): Answer {
     parameters: { ...volume.parameters },
   };
   const answer = await callPlugin(endpoint, method.validateVolumeCapabilities, request, {
-    secrets: volume.secrets,
+    hidden: secretsIn(volume),
     tolerated: ["UNIMPLEMENTED", {}],
   });
   // Some plugins neither confirm nor object. Only an explanation counts as a refusal.
   if (!answer.ok || answer.value.confirmed || answer.value.message === "") return mapped(answer);
-  return err("invalid", `plugin ${endpoint.pluginId} refuses the capabilities of the volume: ${answer.value.message}`, {
+  const reason = shownMessage(answer.value.message, secretsIn(volume));
+  return err("invalid", `plugin ${endpoint.pluginId} refuses the capabilities of the volume: ${reason}`, {
     hint: "change its `capability` blocks",
   });
 }
@@ -167,7 +170,7 @@ async function expand(endpoint: Endpoint, volume: CSIVolume): Answer {
     ...(volumeCapability && { volumeCapability }),
   };
   return mapped(
-    await callPlugin(endpoint, method.controllerExpandVolume, request, { secrets: volume.secrets }),
+    await callPlugin(endpoint, method.controllerExpandVolume, request, { hidden: secretsIn(volume) }),
     (answer) => ({
       volume: empty(CSIVolume, { capacity: sizeOf(answer.capacityBytes) }),
       growsOnNodes: answer.nodeExpansionRequired,

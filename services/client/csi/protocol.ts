@@ -4,6 +4,7 @@ import type { CsiClaim, CsiGrant, CSIVolume } from "#core/model";
 import { Node as NodeService } from "#csi/csi";
 import { callPlugin, type Endpoint } from "./connection.ts";
 import { capabilityOf, identityOf } from "./messages.ts";
+import { secretsIn } from "./redaction.ts";
 
 export { callController } from "./controller.ts";
 export { fingerprint, probe } from "./fingerprint.ts";
@@ -30,7 +31,7 @@ export async function stageAndPublish(
     volumeContext: { ...volume.context },
     volumeCapability: capabilityOf(volume, claim),
   };
-  const options = { secrets: request.secrets };
+  const options = { hidden: secretsIn(volume) };
   const staged =
     stagingTargetPath === "" ? undefined : await callPlugin(endpoint, method.nodeStageVolume, request, options);
   if (staged?.ok === false) return staged;
@@ -50,7 +51,7 @@ export function grow(
     capacityRange: { requiredBytes: BigInt(volume.capacity) },
     volumeCapability: capabilityOf(volume, claim),
   };
-  return callPlugin(endpoint, method.nodeExpandVolume, request, { secrets: request.secrets });
+  return callPlugin(endpoint, method.nodeExpandVolume, request, { hidden: secretsIn(volume) });
 }
 
 export function unpublish(endpoint: Endpoint, volumeId: string, { targetPath }: PluginPaths): Promise<Result<unknown>> {
