@@ -7,7 +7,7 @@ export const command: Command = {
   path: ["volume", "delete"],
   summary: "Delete a volume",
   usage: "[options] <volume>",
-  help: "Deletes a volume that no allocation uses. Give its id, the beginning of its id, or its name.\nThe data of a CSI volume or a created host volume is destroyed. That of a registered host volume stays on its node.",
+  help: "Deletes a volume that no allocation uses. Give its id. For a host volume, the beginning of its id or its name is enough.\nThe data of a CSI volume or a created host volume is destroyed. That of a registered host volume stays on its node.",
   usesApi: true,
   flags: [
     { name: "force", type: "bool", help: "Forgets a host volume even if its node is gone or its plugin fails." },
@@ -57,6 +57,15 @@ async function deleteCsi(context: Context, wanted: string): Promise<number> {
   const volume = await findCsiVolume(context, wanted);
   if (!volume.ok) return fail(context, "Could not find existing CSI volume to delete: ", volume.failure);
   const [{ id, namespace }, headers] = [volume.value, secretHeaders(context)];
+  // People choose these ids, so one is often the beginning of another. Deleting `db` twice must not destroy `db-prod`.
+  if (id !== wanted)
+    return fail(
+      context,
+      "Could not find existing CSI volume to delete: ",
+      failure("not_found", `no volume has the id ${JSON.stringify(wanted)}`, {
+        hint: `to destroy ${JSON.stringify(id)}, give its whole id`,
+      }),
+    );
   const answer = headers.ok
     ? await context.api.call("csi.delete", { params: { id }, query: { namespace }, headers: headers.value })
     : headers;

@@ -169,6 +169,7 @@ describe.skipIf(!canRun)("a plugin on three nodes", { timeout: 120_000 }, () => 
     );
     await cli("volume", "deregister", "db");
     expect(await cli("volume", "register", "again.hcl")).toBe('Volume "again" registered\n');
+    expect(await cli("volume", "delete", "-type", "csi", "cop")).toContain("give its whole id");
     for (const id of ["again", "copy"]) expect(await cli("volume", "delete", id)).toContain("Successfully deleted");
     expect(await region.server.call("/v1/volumes/external?plugin_id=loop")).toEqual({ Volumes: [], NextToken: "" });
     await stop("plugin-monolith");
