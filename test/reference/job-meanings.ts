@@ -351,7 +351,7 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     type: "The role of the task: `node`, `controller` or `monolith`.",
     mount_dir: "The folder in which the plugin creates its socket.",
     stage_publish_base_dir: "The folder in which the plugin mounts volumes.",
-    health_timeout: "The task is restarted if the plugin is not healthy after this time.",
+    health_timeout: "The task fails if the plugin is not healthy after this time.",
   },
   schedule: { "": "Runs the task only during certain hours, and pauses it otherwise." },
   cron: {
