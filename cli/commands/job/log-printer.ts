@@ -1,7 +1,7 @@
+import type { TaskLog } from "#core/api";
 import { crc32c, shortId, utf8Encode } from "#core/base";
 import type { LogLines } from "#core/model";
 import { type Context, wantsColour } from "#cli/shell";
-import type { TaskLog } from "./log-merge.ts";
 
 const ESCAPE = "\u001b";
 /** The codes of the terminal's colours, without red, which would look like an error. */

@@ -1,10 +1,9 @@
-import { ALL_REGIONS, AllRegionsAnswer, failureOfResponse } from "#core/api";
+import { ALL_REGIONS, AllRegionsAnswer, failureOfResponse, type TaskLog } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { type ClientStatus, hasEnded, Job, type JobListStub, KeptAllocation } from "#core/model";
 import { decodeJson } from "#core/wire";
 import { type Context, wantsAllRegions } from "#cli/shell";
 import { findJob, findJobInAllRegions } from "./find.ts";
-import type { TaskLog } from "./log-merge.ts";
 import { LogRegions } from "./log-regions.ts";
 
 /** The pause between two requests for the allocation list, which changes constantly during a large rollout. */

@@ -1,8 +1,8 @@
+import { LogMerge, type MergePorts } from "#core/api";
 import { err, shortId } from "#core/base";
 import { LogPages, LogPagesRequest } from "#core/model";
 import { encodeJson } from "#core/wire";
 import { allRegionsFlag, type Command, type Context, fail, failUsage } from "#cli/shell";
-import { LogMerge, type MergePorts } from "./log-merge.ts";
 import { labelOf, LogPrinter } from "./log-printer.ts";
 import { LogSources } from "./log-sources.ts";
 import { whyCommand } from "./why-hint.ts";
