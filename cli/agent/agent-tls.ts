@@ -62,6 +62,12 @@ export class AgentTls {
     setTimeout(() => this.watchExpiry(logger), EXPIRY_CHECK_MS).unref();
   }
 
+  expiringCertificate(): { readonly name: string; readonly expirationTimeMs: number } | undefined {
+    const { firstToExpire } = this.#files;
+    if (!expiryWarning(firstToExpire, this.#clock.nowMs())) return undefined;
+    return { name: firstToExpire.subject, expirationTimeMs: Date.parse(firstToExpire.validTo) };
+  }
+
   secureHttp(listener: Server): void {
     this.#secure(listener, { requestCert: this.#options.settings.tls?.verify_https_client ?? false }, () => true);
   }

@@ -11,7 +11,7 @@ import { openDiagnosis } from "./diagnosis-part.ts";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
-import { uiPage } from "./ui-page.ts";
+import { uiFiles } from "./ui-files.ts";
 
 export { HttpServer, RolloutAudit } from "#server/http";
 
@@ -26,7 +26,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): Omit<HttpPorts, "volumes" | "csi" | "connectToRegion" | "progressive" | "autoscaler"> {
+): Omit<HttpPorts, "volumes" | "csi" | "connectToRegion" | "connectToSelf" | "progressive" | "autoscaler"> {
   const { consensus, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: statePort(server, machine),
@@ -65,6 +65,7 @@ export function httpPorts(
       regions: () => server.regions.names(),
       leaderAddress: () => server.membership.leaderAddress(),
       peerAddresses: () => server.membership.servers().map(({ address }) => address),
+      expiringCertificate: () => (machine.rpcTls ?? machine.httpTls)?.expiringCertificate(),
       datacenter: options.datacenter,
       serverName: `${options.nodeName}.${options.region}`,
     },
@@ -82,14 +83,10 @@ export function httpPorts(
     search: options.settings.server?.search ?? {},
     namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
-    uiPage: uiPort(options, consensus),
+    readUiFile: uiFiles(options),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };
-}
-
-function uiPort({ nodeName, region, settings }: AgentOptions, consensus: Consensus): HttpPorts["uiPage"] {
-  return (file) => uiPage(file, { nodeName, region, store: settings.acl?.enabled ? undefined : consensus.store });
 }
 
 /** Creates the quotas and queues that all readers of the state share. */

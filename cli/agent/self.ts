@@ -107,7 +107,7 @@ export class SelfReport {
         enabled: options.serverEnabled,
         bootstrap_expect: clusterSettings(settings).bootstrapExpect,
       },
-      ui: { ...ui, enabled: true },
+      ui: { enabled: true, ...ui },
     });
     const { log_rotate_duration: rotateMs } = settings;
     return {

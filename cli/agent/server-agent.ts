@@ -109,10 +109,11 @@ async function startParts(
   parts.timelines = openTimelines(options, server, ports.clients, machine);
   const progressive = (parts.progressive = openProgressive(options, server, ports.clients, machine));
   const autoscaler = (parts.autoscaler = openAutoscaler(options, server, ports.clients, machine));
-  const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
+  const connectToSelf = (address: string) => connectInProcess(http, address);
   const http: HttpServer = new HttpServer({
     ...ports,
-    connectToRegion,
+    connectToSelf,
+    connectToRegion: regionConnector(server, connectToSelf),
     progressive,
     autoscaler,
     volumes: parts.volumes,

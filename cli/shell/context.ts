@@ -75,8 +75,8 @@ export function failUsage(context: Context, message: string): number {
 }
 
 /**
- * Prints a link to a page of the web UI to the error stream, as Nomad does, unless hints are turned off. Drover's web
- * UI has no such pages yet, so the link is printed only for compatibility, if the program runs under the name `nomad`.
+ * Prints a link to a page of the web UI to the error stream, as Nomad does, unless hints are turned off. The link is
+ * printed only if the program runs under the name `nomad`. Otherwise, `drover ui` opens these pages on request.
  */
 export async function uiHint(context: Context, what: string, path: string, end = ""): Promise<void> {
   if (context.program !== product.compatibleName) return;

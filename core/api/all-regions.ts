@@ -5,6 +5,7 @@ import type { EndpointName } from "./endpoints.ts";
 export const ALL_REGIONS = "*";
 
 export const allRegionsEndpoints: ReadonlySet<EndpointName> = new Set([
+  "attention.read",
   "jobs.list",
   "jobs.statuses",
   "job.read",

@@ -31,6 +31,7 @@ import { sharingEndpoints } from "./sharing-endpoints.ts";
 import { signInEndpoints } from "./sign-in-endpoints.ts";
 import { timelineEndpoints } from "./timeline-endpoints.ts";
 import { tokenEndpoints } from "./token-endpoints.ts";
+import { uiEndpoints } from "./ui-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
 
@@ -446,9 +447,7 @@ export const endpoints = {
     help: "OpenID Connect discovery",
   },
   "openapi.read": { methods: READ, path: "/v1/openapi.json", kind: "local", access: open, help: "describes this API" },
-  "ui.root": { methods: READ, path: "/", kind: "local", access: open, help: "redirects to the web UI" },
-  "ui.page": { methods: READ, path: "/ui/", kind: "local", access: open, help: "the web UI" },
-  "ui.file": { methods: READ, path: "/ui/:file+", kind: "local", access: open, help: "a page of the web UI" },
+  ...uiEndpoints,
 } as const satisfies Readonly<Record<string, Endpoint>>;
 
 export type EndpointName = keyof typeof endpoints;

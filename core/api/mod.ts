@@ -2,6 +2,15 @@
 export type { Access, NamespaceAccess, OwnedKind } from "./access.ts";
 export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from "./caller.ts";
 export { ALL_REGIONS, AllRegionsAnswer, allRegionsEndpoints, RegionView } from "./all-regions.ts";
+export {
+  CHANNEL_HEARTBEAT_MS,
+  CHANNEL_ID_BYTES,
+  CHANNEL_REQUESTS_MAX,
+  type ChannelMessage,
+  type ChannelRequest,
+} from "./channel.ts";
+export { LogMerge, type MergePorts, type TaskLog } from "./log-merge.ts";
+export type { ReadUiFile, UiFile } from "./ui-endpoints.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
 export {

@@ -16,6 +16,7 @@ export const nodeEndpoints = {
     query: {
       resources: { type: "bool", help: "include resources" },
       os: { type: "bool", help: "include the operating system" },
+      usage: { type: "bool", help: "include what allocations have reserved, instead of the drivers and volumes" },
     },
     help: "lists nodes",
   },

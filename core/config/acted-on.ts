@@ -18,6 +18,7 @@ const actedOn = new Set([
   "disable_anonymous_signature",
   "http_api_response_headers",
   "http_api_allowed_hosts",
+  "ui.enabled",
   "advertise.http",
   "limits.http_max_conns_per_client",
   "limits.rpc_max_conns_per_client",

@@ -31,6 +31,7 @@ export {
   type ServiceWeightsDraft,
 } from "./service.ts";
 export { TemplateSource, TemplateStatus } from "./template-status.ts";
+export * from "./attention.ts";
 export { CheckResult } from "./check-result.ts";
 export * from "./service-registration.ts";
 export {
@@ -268,6 +269,7 @@ export {
   Node,
   NodeEvent,
   NodeListStub,
+  type NodeUsage,
   type ClientHostNetworkConfigDraft,
   type ClientHostVolumeConfigDraft,
   type DrainMetadataDraft,

@@ -147,6 +147,17 @@ export interface Node extends InferFields<typeof nodeFields> {}
 export interface NodeDraft extends DraftFields<typeof nodeFields> {}
 export const Node: Struct<Node, NodeDraft> = struct("Node", nodeFields);
 
+const nodeUsageFields = {
+  allocations: int(1),
+  cpuMhz: int(2),
+  usedCpuMhz: int(3),
+  memoryMb: int(4),
+  usedMemoryMb: int(5),
+};
+/** The resources that a node offers to allocations, and how much of them its live allocations have reserved. */
+export interface NodeUsage extends InferFields<typeof nodeUsageFields> {}
+const NodeUsage: Struct<NodeUsage, DraftFields<typeof nodeUsageFields>> = struct("NodeUsage", nodeUsageFields);
+
 const nodeListStubFields = {
   address: text(1),
   id: text(2),
@@ -173,6 +184,7 @@ const nodeListStubFields = {
   lastDrain: ref(17, () => DrainMetadata, { nullable: true }),
   createIndex: int(18),
   modifyIndex: int(19),
+  usage: ref(240, () => NodeUsage, { nullable: true, omitEmpty: true, draftOmitEmpty: true }),
 };
 export interface NodeListStub extends InferFields<typeof nodeListStubFields> {}
 export interface NodeListStubDraft extends DraftFields<typeof nodeListStubFields> {}

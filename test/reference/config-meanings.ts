@@ -45,6 +45,10 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     http_api_allowed_hosts:
       "Further host names under which browsers may call the API, and sites whose pages may do so.",
   },
+  ui: {
+    "": "Configures the [web UI](../../ui.md).",
+    enabled: usually(true, "The agent serves the web UI at `/ui/`."),
+  },
   ports: {
     "": "Chooses the ports on which the agent listens.",
     http: usually(4646, "The port of the HTTP API."),

@@ -16,6 +16,7 @@ function createAgent(): ClientHttp {
     diagnose: () => Promise.reject(new Error("these tests do not ask about the agent")),
     metrics: async () => ({ status: 200, contentType: "application/json", parts: ["{}"] }),
     health: () => ({ ok: true, message: "ok" }),
+    readUiFile: () => Promise.reject(new Error("these tests do not open the web UI")),
     nodeId: () => undefined,
     servers: () => [],
     setServers: () => undefined,

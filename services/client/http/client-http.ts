@@ -10,6 +10,7 @@ import {
   type EndpointName,
   type HostNames,
   type MetricsAnswer,
+  type ReadUiFile,
   refuseCaller,
 } from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
@@ -28,6 +29,7 @@ export interface ClientHttpPorts extends DiagnosisPorts {
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
   readonly metrics: (format: string) => Promise<MetricsAnswer>;
+  readonly readUiFile: ReadUiFile;
   readonly servers: () => readonly string[];
   readonly setServers: (addresses: readonly string[]) => void;
   /** Opens a connection to a server's HTTP API. Returns undefined if there is none. */
@@ -106,6 +108,7 @@ export class ClientHttp {
       return void this.#ifAllowed(request, response, () => this.#json(response, 200, this.#ports.self()));
     if (request.method === "GET" && path === "/v1/agent/health") return this.#health(request, response);
     if (request.method === "GET" && path === "/v1/metrics") return this.#metrics(request, response);
+    if (request.method === "GET" && path.startsWith("/ui/")) return this.#uiFile(request, response, path);
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
     const question = this.#diagnosis.questionOf(request.method ?? "", path, queryOf(request));
@@ -141,6 +144,16 @@ export class ClientHttp {
       const { status, contentType, parts } = await this.#ports.metrics(queryOf(request).get("format") ?? "");
       response.writeHead(status, { ...this.#ports.responseHeaders, "Content-Type": contentType });
       await pipeline(parts, response);
+    };
+    this.#answerOpenly(request, response, () => void send().catch(() => response.destroy()));
+  }
+
+  /** Serves the UI even while no server answers, so that it can say so. */
+  #uiFile(request: IncomingMessage, response: ServerResponse, path: string): void {
+    const send = async (): Promise<void> => {
+      const acceptsGzip = request.headers["accept-encoding"]?.includes("gzip") ?? false;
+      const { status, headers, body } = await this.#ports.readUiFile(path.slice("/ui/".length), acceptsGzip);
+      response.writeHead(status, { Vary: "Accept-Encoding", ...this.#ports.responseHeaders, ...headers }).end(body);
     };
     this.#answerOpenly(request, response, () => void send().catch(() => response.destroy()));
   }

@@ -32,7 +32,7 @@ export interface Exchange {
 }
 
 /** Whether a request may change something, so that it must not be sent twice. */
-export function hasEffect({ endpoint, method }: ApiRequest): boolean {
+export function hasEffect({ endpoint, method }: Pick<ApiRequest, "endpoint" | "method">): boolean {
   const { kind } = endpoints[endpoint];
   return kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET");
 }

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import type { NamespaceIndexes } from "#core/acl";
-import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
+import type { CallerQuota, HostNames, MetricsAnswer, ReadUiFile } from "#core/api";
 import type { Clock, Failure, Logger, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
@@ -90,6 +90,8 @@ export interface AgentPort {
   regions(): readonly string[];
   leaderAddress(): string | undefined;
   peerAddresses(): readonly string[];
+  /** Returns the TLS certificate of this agent or of its authority, if that expires soon. */
+  expiringCertificate(): { readonly name: string; readonly expirationTimeMs: number } | undefined;
   readonly datacenter: string;
   /** The name of this server in gossip, which ends with its region. */
   readonly serverName: string;
@@ -194,8 +196,9 @@ export interface HttpPorts {
   readonly yieldQueue: YieldQueue;
   readonly wakeups: Wakeups;
   readonly responseHeaders: Readonly<Record<string, string>>;
-  /** Returns a file of the web UI. */
-  readonly uiPage: (file: string) => { readonly contentType: string; readonly body: string } | undefined;
+  readonly readUiFile: ReadUiFile;
+  /** Connects to this HTTP server as a caller with the given address would. */
+  readonly connectToSelf: (address: string) => Duplex;
   /** Reports an error of the server itself. The caller only gets status 500. */
   readonly report: (reason: Failure) => void;
 }

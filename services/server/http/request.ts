@@ -32,6 +32,8 @@ export interface ApiRequest {
   /** The id that the caller or a forwarding region has given the request, so that it can be found in the logs. */
   readonly requestId?: string | undefined;
   readonly caller: Caller;
+  readonly isFromTask?: boolean;
+  readonly acceptsGzip?: boolean;
   /** Whether the answer may reveal anything about a namespace. It is absent if nothing has to be hidden. */
   readonly sees?: (namespace: string) => boolean;
   /** The id and the secret of a node that makes the request for its tasks, separated by a colon. */

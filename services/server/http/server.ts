@@ -25,7 +25,7 @@ import {
 } from "#core/api";
 import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { Turns } from "#server/forwarding";
-import { type Credentials, credentialsOf, isUnknownSecret } from "./access/authenticator.ts";
+import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies, refuseUpload } from "./body.ts";
@@ -258,6 +258,8 @@ export class HttpServer {
       address: callerOf(request.raw.socket),
       requestId: requestIdOf(request.headers),
       caller: unknownCaller,
+      isFromTask: TASK_HEADER in request.headers,
+      acceptsGzip: acceptsGzip(request),
       signal: endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
       memory: this.#memoryOf(request.raw, reply),
     });
@@ -378,10 +380,9 @@ export class HttpServer {
   async #send(request: FastifyRequest, reply: FastifyReply, answer: Reply): Promise<FastifyReply> {
     const url = targetOf(request)?.url ?? splitUrl(request.originalUrl);
     const pretty = url.query.get("pretty");
-    const gzip = (request.headers["accept-encoding"] ?? "").includes("gzip");
     const outgoing = await respond(answer, {
       pretty: pretty !== null && pretty !== "0",
-      gzip,
+      gzip: acceptsGzip(request),
       extraHeaders: {
         ...(offersCors(url.path) && { Vary: "Accept-Encoding, Origin" }),
         ...this.#ports.responseHeaders,
@@ -395,6 +396,10 @@ export class HttpServer {
     if (answer.kind !== "stream") cutOffStalledReader(reply.raw, this.#ports.timers);
     return reply.send(Readable.from(isWhole ? partsOfAnswer(body) : body, { objectMode: false }));
   }
+}
+
+function acceptsGzip({ headers }: FastifyRequest): boolean {
+  return (headers["accept-encoding"] ?? "").includes("gzip");
 }
 
 function noSchemas(): never {

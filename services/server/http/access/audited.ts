@@ -10,8 +10,14 @@ import { auditEvent, type AuditOutcome, type Details, namesIn, queryDetails } fr
 
 type Answer = Reply | Upgrade;
 
-/** These endpoints take a body but change nothing, so they are not audited as actions. */
-const READ_ONLY: ReadonlySet<EndpointName> = new Set(["job.plan", "jobs.parse", "search.prefix", "search.fuzzy"]);
+/** These endpoints take a body or open a WebSocket but change nothing, so they are not audited as actions. */
+const READ_ONLY: ReadonlySet<EndpointName> = new Set([
+  "agent.channel",
+  "job.plan",
+  "jobs.parse",
+  "search.prefix",
+  "search.fuzzy",
+]);
 
 /**
  * Runs the handler of a request that the guard has let through, and records actions and denials in the audit log. It

@@ -13,6 +13,9 @@ import type { ApiRequest } from "../request.ts";
 /** The maximum size of the cache of identities whose signatures have been verified. */
 const VERIFIED_MAX = 4096;
 
+/** Marks the requests that come from the socket of a task. */
+export const TASK_HEADER = "x-drover-task-api";
+
 export const EXPIRED: Failure = permissionDenied(
   "the token has expired; get a new one, for example with `drover login`",
 );
@@ -26,7 +29,7 @@ export interface Credentials {
 
 export function credentialsOf(headers: IncomingHttpHeaders): Credentials {
   const token = headers["x-nomad-token"]?.toString() || /^bearer +(.*)$/is.exec(headers.authorization ?? "")?.[1];
-  return { token: token ?? "", isFromTask: headers["x-drover-task-api"] !== undefined };
+  return { token: token ?? "", isFromTask: headers[TASK_HEADER] !== undefined };
 }
 
 /**

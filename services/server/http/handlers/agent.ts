@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { noLeader } from "#core/base";
 import { jsonText } from "#core/wire";
-import type { HealthPart, HttpPorts } from "../ports.ts";
+import type { HealthPart } from "../ports.ts";
 import { failed, json, type Reply, text } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -40,17 +40,6 @@ const collectGarbage: Handler = async (_, ports) => {
   return done.ok ? { kind: "empty", status: 200 } : failed(done.failure);
 };
 
-const uiRoot: Handler = () => redirect("/ui/");
-const uiFile: Handler = (request, ports) => page(request.params["file"] ?? "", ports);
-const uiPage: Handler = (_, ports) => page("index.html", ports);
-
-function page(file: string, ports: HttpPorts): Reply {
-  // The UI is a single-page application that does its own routing, so every unknown path gets index.html.
-  const found = ports.uiPage(file) ?? ports.uiPage("index.html");
-  if (!found) return { kind: "empty", status: 404 };
-  return { kind: "html", text: found.body, status: 200, headers: { "Content-Type": found.contentType } };
-}
-
 export function redirect(location: string): Reply {
   return {
     kind: "html",
@@ -69,7 +58,4 @@ export const agentHandlers = {
   "status.peers": peers,
   "regions.list": regions,
   "system.gc": collectGarbage,
-  "ui.root": uiRoot,
-  "ui.page": uiPage,
-  "ui.file": uiFile,
 } satisfies Partial<Handlers>;

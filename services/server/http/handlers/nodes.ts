@@ -29,11 +29,32 @@ export function flagsOf(request: ApiRequest): Result<{ resources: boolean; os: b
   return ok({ resources, os });
 }
 
-const list = withFlags(flagsOf, (request, ports, flags) =>
-  readList(
+function listFlagsOf(request: ApiRequest): Result<{ resources: boolean; os: boolean; usage: boolean }> {
+  const [flags, usage] = [flagsOf(request), queryBool(request.query, "usage")];
+  if (!flags.ok) return flags;
+  return usage.ok ? ok({ ...flags.value, usage: usage.value }) : usage;
+}
+
+function withUsage(stub: NodeListStub, { nodes }: Store): NodeListStub {
+  const slot = nodes.slotOf(stub.id);
+  const read = (column: keyof typeof nodes.columns): number =>
+    slot === undefined ? 0 : nodes.columns[column].get(slot);
+  const usage = {
+    allocations: read("liveAllocations"),
+    cpuMhz: read("cpuMhz"),
+    usedCpuMhz: read("usedCpuMhz"),
+    memoryMb: read("memoryMib"),
+    usedMemoryMb: read("usedMemoryMib"),
+  };
+  return { ...stub, drivers: null, hostVolumes: null, usage };
+}
+
+const list = withFlags(listFlagsOf, (request, ports, flags) => {
+  const tables = flags.usage ? (["nodes", "allocs"] as const) : (["nodes"] as const);
+  return readList(
     {
       noun: NodeListStub,
-      watch: () => [watchKey.table("nodes")],
+      watch: () => tables.map(watchKey.table),
       rows: (store) => {
         const prefix = checkIdPrefix(request.options.prefix, "node");
         if (!prefix.ok) return prefix;
@@ -42,13 +63,13 @@ const list = withFlags(flagsOf, (request, ports, flags) =>
       },
       filter: filterOn(Node, (node: Node) => node),
       token: (node: Node) => node.id,
-      stub: (node: Node) => nodeStub(node, flags),
-      index: (store) => store.tableIndex("nodes"),
+      stub: (node: Node, store) => (flags.usage ? withUsage(nodeStub(node, flags), store) : nodeStub(node, flags)),
+      index: (store) => store.tableIndex(...tables),
     },
     request,
     ports,
-  ),
-);
+  );
+});
 
 function findNode(store: Store, request: ApiRequest): Result<Node | undefined> {
   if (idOf(request) === "") return err("invalid", "missing node ID");

@@ -44,6 +44,7 @@ import { signInHandlers } from "./sign-in.ts";
 import { snapshotHandlers } from "./snapshots.ts";
 import { timelineHandlers } from "./timelines.ts";
 import { tokenHandlers } from "./tokens.ts";
+import { uiHandlers } from "./ui.ts";
 import { upgradeCheckHandlers } from "./upgrade-checks.ts";
 import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
@@ -96,6 +97,7 @@ export const handlers: Handlers = {
   ...timelineHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
+  ...uiHandlers,
   ...upgradeCheckHandlers,
   ...variableHandlers,
   ...volumeHandlers,

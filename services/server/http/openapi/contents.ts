@@ -330,6 +330,8 @@ export const contents: Readonly<Record<EndpointName, Contents | "hidden">> = {
   "timelines.list": { page: model.Timeline },
   "timeline.read": { answer: model.Timeline },
   "openapi.read": { answer: object },
+  "attention.read": { answer: model.Attention },
+  "agent.channel": {},
   "ui.root": "hidden",
   "ui.page": "hidden",
   "ui.file": "hidden",
