@@ -1,6 +1,6 @@
 /**
  * Writes dist/commands.json after a build: for each command its module, summary and options. The stub in bin/ reads
- * that table instead of loading commands, and help and completion come from it.
+ * that table instead of loading commands, and help and completion come from it. It also builds the web UI.
  */
 import { spawnSync } from "node:child_process";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { product } from "#core/base";
 import { type Command, flagsOf } from "#cli/shell";
 import { bundle, bundleAlone } from "./bundle.ts";
+import { buildUi } from "./ui.ts";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const folder = join(dist, "cli/commands");
@@ -105,6 +106,7 @@ async function entriesOf(file: string): Promise<[string, Entry][]> {
   return [command.path, ...(command.aliases ?? [])].map((name) => [name.join(" "), entry]);
 }
 
+await buildUi(join(dist, ".."), join(dist, "ui"));
 const entries = (await Promise.all(filesBelow(folder).sort().map(entriesOf))).flat();
 const shared = new Set(
   entries.map(([name]) => name.split(" ")).flatMap(([first = "", second]) => (second ? [first] : [])),

@@ -62,7 +62,7 @@ function isIdle(file: SourceFile, name: string): boolean {
   const declarations = file.parsed.exports.filter((entry) => entry.name === name).length;
   let mentions = 0;
   const count = (node: SyntaxNode): void => {
-    if (node.type === "Identifier" && node["name"] === name) mentions++;
+    if (/^(?:JSX)?Identifier$/.test(node.type) && node["name"] === name) mentions++;
   };
   for (const statement of file.parsed.body) walk(statement, count);
   return mentions <= declarations;

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { type Finding, finding, type SourceFile } from "./finding.ts";
-import { allowedPackages, coreLayers, serviceExtras, surfaceModules } from "./layers.ts";
+import { allowedPackages, coreLayers, serviceExtras, surfaceModules, uiModules } from "./layers.ts";
 import { homeOf, moduleNamed } from "./places.ts";
 
 /**
@@ -65,6 +65,7 @@ function refuse(from: string, to: string, order: FolderOrder): string | undefine
   if (area === "core") return refuseCore(second, toArea, toSecond);
   if (area === "services") return refuseService(from, to, order);
   if (area === "integrations") return toArea === "core" ? undefined : "integrations may import only core";
+  if (area === "ui") return refuseUi(toArea, toSecond);
   if (from.startsWith("cli/commands")) return refuseSurface(toArea, toSecond);
   return undefined;
 }
@@ -88,6 +89,11 @@ function refuseService(from: string, to: string, order: FolderOrder): string | u
   return toAt < fromAt ? undefined : `${service}/README.md lists it later`;
 }
 
+function refuseUi(toArea: string, toModule: string): string | undefined {
+  const isAllowed = toArea === "core" && uiModules.includes(toModule);
+  return isAllowed ? undefined : "the web UI may import only the modules of core in uiModules";
+}
+
 function refuseSurface(toArea: string, toModule: string): string | undefined {
   if (toArea === "cli") return undefined;
   if (toArea === "core" && surfaceModules.includes(toModule)) return undefined;
@@ -96,7 +102,7 @@ function refuseSurface(toArea: string, toModule: string): string | undefined {
 
 /**
  * Refuses imports of packages that `allowedPackages` does not list for the module, and imports of Node's built-in
- * modules in core.
+ * modules in core and in the web UI.
  */
 export function checkPackages(file: SourceFile): Finding[] {
   const home = homeOf(file.path);
@@ -105,7 +111,7 @@ export function checkPackages(file: SourceFile): Finding[] {
   for (const entry of file.parsed.imports) {
     if (entry.name.startsWith(".") || entry.name.startsWith("#")) continue;
     const isNode = entry.name.startsWith("node:");
-    const isOpen = isNode ? home.area !== "core" : ownsPackage(home.module, entry.name);
+    const isOpen = isNode ? !["core", "ui"].includes(home.area) : ownsPackage(home.module, entry.name);
     if (!isOpen) findings.push(finding("package", file, entry.start, `${home.module} may not import ${entry.name}`));
   }
   return findings;

@@ -40,7 +40,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh", "canary"],
   scheduler: [...nounsOnWire, "store", "diff"],
   pipeline: [...nounsOnWire, "store", "fsm", "scheduler"],
-  why: [...nounsOnWire, "store", "scheduler", "rollout"],
+  why: [...nounsOnWire, "store", "scheduler", "rollout", "leases"],
   deployment: [...nounsOnWire, "store", "fsm"],
   rollout: [...nounsOnWire, "store", "fsm", "deployment"],
   drain: [...nounsOnWire, "store", "fsm"],
@@ -82,6 +82,9 @@ export const surfaceModules: readonly string[] = [
   "config",
 ];
 
+/** The modules of core that the web UI may import. */
+export const uiModules: readonly string[] = [...nounsOnWire, "acl", "api", "diff", "hcl", "jobspec"];
+
 /** The modules outside core that a service may import. A service without a row may import none. */
 export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
   "services/mesh": ["integrations/consul", "integrations/envoy", "integrations/envoy-admin", "services/client/process"],
@@ -89,7 +92,8 @@ export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
 
 /** The packages that a module may import. A module without a row may import none. */
 export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
-  "cli/build": ["rolldown"],
+  "cli/build": ["rolldown", "vite"],
+  ui: ["preact", "@preact/signals", "uplot", "@xterm", "@codemirror", "@lezer/highlight"],
   "core/store": ["sorted-btree"],
   "core/admission-rules": ["@bufbuild/cel"],
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],

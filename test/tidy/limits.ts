@@ -8,7 +8,7 @@ const NO_LIMIT = /^(?:NO_BYTES|NS_PER_MS|(?:SECOND|MINUTE|QUARTER|HOUR|DAY|YEAR)
 export function limitsPage(sources: ReadonlyMap<string, string>): string {
   const rows: string[] = [];
   for (const [path, text] of [...sources].toSorted(([left], [right]) => (left < right ? -1 : 1))) {
-    if (!/^(?:core|services|integrations|cli)\//.test(path) || path.endsWith(".test.ts")) continue;
+    if (!/^(?:core|services|integrations|cli|ui)\//.test(path) || path.endsWith(".test.ts")) continue;
     for (const [, name = "", value] of text.matchAll(LIMIT))
       if (!NO_LIMIT.test(name)) rows.push(`| \`${name}\` | ${value?.replaceAll("|", "\\|")} | ${path} |`);
   }

@@ -27,7 +27,7 @@ export function checkTree(sources: ReadonlyMap<string, string>, paths: Iterable<
   const parsed = [...sources]
     .filter(([path]) => !path.endsWith(".md"))
     .map(([path, text]): SourceFile => ({ path, text, parsed: parseModule(path, text) }));
-  const files = parsed.filter(({ path }) => path.endsWith(".ts"));
+  const files = parsed.filter(({ path }) => /\.tsx?$/.test(path));
   const order = folderOrder(sources);
   const perFile = files.flatMap((file) => [
     ...file.parsed.errors.map((message): Finding => ({ rule: "parse", path: file.path, line: 1, message })),

@@ -13,6 +13,7 @@ const moduleFolders: readonly RegExp[] = [
   /^(integrations)\/([^/.]+)\//,
   /^(cli)\/(commands)\/([^/.]+)\//,
   /^(cli)\/([^/.]+)\//,
+  /^(ui)\//,
   /^(test)\/([^/.]+)\//,
 ];
 

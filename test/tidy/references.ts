@@ -13,7 +13,7 @@ const foreignDocuments = /\.\.\/shared\b|\bthe plan (?:names|says|asks|wants|dem
 
 const folders = "core|services|integrations|cli|bin|test|bench|docs|examples|\\.ci";
 const pathInText = new RegExp(`(?<![\\w@./$#~{-])(?:${folders})/[\\w./*-]*[\\w*]`, "g");
-const fileInText = /(?<![\w@./$#~{}:*-])[\w*][\w./*-]*\.(?:ts|cjs|md|svg|txt)\b(?![\w/-])/g;
+const fileInText = /(?<![\w@./$#~{}:*-])[\w*][\w./*-]*\.(?:tsx?|cjs|md|svg|txt)\b(?![\w/-])/g;
 const address = /\bhttps?:\/\/[^\s)>\]]+/g;
 const markdownLink = /\]\(([^)\s]+)\)/g;
 

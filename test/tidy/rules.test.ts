@@ -33,6 +33,13 @@ test("an import that violates the layer table is reported", () => {
   expect(rulesBroken({ "core/base/mod.ts": 'import "#test/sim";\n' })).toEqual(["layer"]);
 });
 
+test("the web UI may import some modules of core, but no service and nothing of Node", () => {
+  const broken = (name: string) =>
+    rulesBroken({ "ui/main.ts": 'import "./page.tsx";\n', "ui/page.tsx": `import "${name}";\nvoid (<p />);\n` });
+  const names = ["#core/api", "#core/store", "#server/http", "node:fs"];
+  expect(names.map(broken)).toEqual([[], ["layer"], ["layer"], ["package"]]);
+});
+
 test("a lookup by name in a constant object is reported, and one in a map is not", () => {
   const source = (table: string, lookup: string): Record<string, string> => ({
     "core/base/mod.ts": `const units: ${table};\nexport const a = (name: string) => ${lookup};\n`,

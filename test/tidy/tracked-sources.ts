@@ -16,6 +16,6 @@ export function trackedFiles(): string[] {
 
 /** Returns the code and the documents that must follow the rules. Generated and recorded files are left out. */
 export function trackedSources(files: readonly string[] = trackedFiles()): Map<string, string> {
-  const paths = files.filter((path) => /\.(?:ts|cjs|md)$/.test(path) && !outside.test(path));
+  const paths = files.filter((path) => /\.(?:tsx?|cjs|md)$/.test(path) && !outside.test(path));
   return new Map(paths.map((path) => [path, readFileSync(join(root, path), "utf8")]));
 }

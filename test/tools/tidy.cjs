@@ -15,7 +15,7 @@ const root = join(__dirname, "../..");
 function sample(count, seed) {
   const listed = execFileSync("git", ["ls-files"], { cwd: root, encoding: "utf8" }).trim().split("\n");
   const readable = listed.filter(
-    (path) => /\.(ts|cjs|md)$/.test(path) && !/\/(fixtures|testdata|generated)\//.test(path),
+    (path) => /\.(tsx?|cjs|md)$/.test(path) && !/\/(fixtures|testdata|generated)\//.test(path),
   );
   const rankOf = (path) => createHash("sha256").update(`${seed} ${path}`).digest("hex");
   const ranked = readable.map((path) => [rankOf(path), path]).sort(([left], [right]) => (left < right ? -1 : 1));

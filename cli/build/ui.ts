@@ -1,0 +1,52 @@
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+
+/** The folders and files from which the web UI is built, relative to the checkout. */
+const SOURCES = ["ui", "core", "cli/build/ui.ts", "package-lock.json"];
+const BROWSERS = ["chrome123", "firefox121", "safari17.5"];
+
+/** Bundles the web UI into `folder`, unless that already holds the result for the current sources. */
+export async function buildUi(checkout: string, folder: string): Promise<void> {
+  const [stamp, sources] = [join(folder, ".built"), fingerprint(checkout)];
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === sources) return;
+  const { build } = await import("vite");
+  // The modules of core have no side effects, so the bundle can leave out all that the UI does not use.
+  const treeshake = { moduleSideEffects: [{ test: /\/core\/.*\.ts$/, sideEffects: false }] };
+  const rolldownOptions = { treeshake, checks: { pluginTimings: false } };
+  await build({
+    root: join(checkout, "ui"),
+    base: "/ui/",
+    configFile: false,
+    logLevel: "error",
+    resolve: { conditions: ["source", "browser", "module", "default"] },
+    worker: { rolldownOptions },
+    build: {
+      outDir: folder,
+      emptyOutDir: true,
+      target: BROWSERS,
+      assetsInlineLimit: 0,
+      modulePreload: { polyfill: false },
+      reportCompressedSize: false,
+      rolldownOptions,
+    },
+  });
+  for (const name of readdirSync(join(folder, "assets")).filter((each) => /\.(?:js|css|svg)$/.test(each))) {
+    const path = join(folder, "assets", name);
+    writeFileSync(`${path}.gz`, gzipSync(readFileSync(path)));
+  }
+  writeFileSync(stamp, sources);
+}
+
+/** Returns a hash of the names, sizes and modification times of the sources. */
+function fingerprint(checkout: string): string {
+  const hash = createHash("sha256");
+  const add = (path: string): void => {
+    const file = statSync(join(checkout, path));
+    if (file.isDirectory()) for (const name of readdirSync(join(checkout, path))) add(join(path, name));
+    else if (!path.endsWith(".test.ts")) hash.update(`${path} ${file.size} ${file.mtimeMs}\n`);
+  };
+  SOURCES.forEach(add);
+  return hash.digest("hex");
+}

@@ -1,0 +1,136 @@
+import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
+import { shortId } from "#core/base";
+import { Allocation, type AllocListStub, failureText, hasEnded, isTaskPaused, lastTrouble } from "#core/model";
+import { Empty, Tag } from "../design/layout.tsx";
+import { Status } from "../design/status.tsx";
+import { Ago } from "../design/text.tsx";
+import { useRegion } from "../state/app.ts";
+import { allocationHref, jobHref, nodeHref } from "../state/links.ts";
+import { useLive } from "../state/live.ts";
+import type { Live } from "../state/store.ts";
+import { List } from "./loaded.tsx";
+
+/** The fields that an allocation and its short form have in common. */
+export type AllocationRow = Omit<AllocListStub, "jobType" | "jobVersion"> & { readonly jobVersion?: number };
+
+export function allocationStatus({ clientStatus, desiredStatus, deploymentStatus, taskStates }: AllocationRow): string {
+  if (hasEnded(clientStatus) || clientStatus === "unknown") return clientStatus;
+  if (desiredStatus !== "run") return "stopping";
+  if (deploymentStatus?.healthy === false) return "unhealthy";
+  const states = Object.values(taskStates ?? {});
+  if (states.some(isTaskPaused)) return "paused";
+  return states.some(({ events }) => events?.at(-1)?.type === "Restarting") ? "restarting" : clientStatus;
+}
+
+/** Says why an allocation is not simply running. */
+export function allocationReason(allocation: AllocationRow): string {
+  const { taskStates, clientDescription, desiredDescription } = allocation;
+  const status = allocationStatus(allocation);
+  if (status === "running") return "";
+  if (status === "complete" || status === "stopping") return desiredDescription || clientDescription;
+  if (status === "lost" || status === "unknown") return desiredDescription || "Its node does not answer";
+  const failure = status === "paused" ? undefined : lastTrouble(taskStates);
+  if (failure) return failureText(failure);
+  const events = Object.values(taskStates ?? {}).flatMap((state) => state.events ?? []);
+  const latest = events.sort((left, right) => left.timeMs - right.timeMs).at(-1);
+  return latest?.displayMessage || clientDescription || "Its node has not reported on it yet";
+}
+
+/** Long lists come without the events of tasks, so a visible row that has failed reads them itself. */
+function Reason({ row }: { readonly row: AllocationRow }) {
+  const isSkipped = row.taskStates !== null || !["failed", "unhealthy"].includes(allocationStatus(row));
+  const [whole] = useLive("allocation.read", Allocation, {
+    params: { id: row.id },
+    revision: row.modifyIndex,
+    isSkipped,
+  }).rows;
+  const reason = allocationReason(whole ?? row);
+  return (
+    <span class="muted" title={reason}>
+      {reason}
+    </span>
+  );
+}
+
+interface AllocationsProps {
+  readonly live: Live<AllocationRow>;
+  /** The object whose allocations are listed needs no column. */
+  readonly of?: "job" | "node";
+  readonly tools?: ComponentChildren;
+}
+
+/** Lists allocations. Those that have not ended come first, and among them the newest. */
+export function Allocations({ live, of, tools }: AllocationsProps) {
+  const region = useRegion();
+  const rank = ({ clientStatus }: AllocationRow): number => Number(hasEnded(clientStatus));
+  const rows = useMemo(
+    () => live.rows.toSorted((left, right) => rank(left) - rank(right) || right.createIndex - left.createIndex),
+    [live],
+  );
+  const nameOf = ({ name, jobId }: AllocationRow): string => (of === "job" ? name.slice(jobId.length + 1) : name);
+  return (
+    <List
+      label="Allocations"
+      live={live}
+      rows={rows}
+      tools={tools}
+      keyOf={({ id }) => id}
+      empty={
+        <Empty
+          icon="grid"
+          title="There are no allocations."
+          advice="An allocation appears when the scheduler places a group of a job on a node."
+        />
+      }
+      columns={[
+        {
+          title: "ID",
+          width: 11,
+          value: ({ id }) => id,
+          cell: ({ id }) => (
+            <a class="mono" href={allocationHref(id, region)}>
+              {shortId(id)}
+            </a>
+          ),
+        },
+        {
+          title: "Name",
+          width: of === "job" ? 20 : 28,
+          value: (row) => `${nameOf(row)} ${row.namespace}`,
+          cell: (row) => (
+            <>
+              {of === "job" ? (
+                nameOf(row)
+              ) : (
+                <a class="name" href={jobHref({ namespace: row.namespace, id: row.jobId }, region)}>
+                  {row.name}
+                </a>
+              )}{" "}
+              <Tag>{row.deploymentStatus?.canary && "canary"}</Tag>
+            </>
+          ),
+        },
+        { title: "Status", width: 13, value: allocationStatus, cell: (row) => <Status word={allocationStatus(row)} /> },
+        { title: "Reason", cell: (row) => <Reason row={row} /> },
+        of !== "node" && { title: "Version", width: 7, value: ({ jobVersion = 0 }) => jobVersion },
+        of !== "node" && {
+          title: "Node",
+          width: 16,
+          value: ({ nodeName }) => nodeName,
+          cell: (row) => <a href={nodeHref(row.nodeId, region)}>{row.nodeName}</a>,
+        },
+        {
+          title: "Changed",
+          width: 11,
+          isRight: true,
+          cell: ({ modifyTimeMs }) => (
+            <span class="muted">
+              <Ago timeMs={modifyTimeMs} />
+            </span>
+          ),
+        },
+      ]}
+    />
+  );
+}
