@@ -26,6 +26,7 @@ import { slowClients } from "./store/slow-clients.ts";
 import { store, waitingQueries } from "./store/store.ts";
 import { tasks } from "./tasks.ts";
 import { run as template } from "./template.ts";
+import { ui } from "./ui.ts";
 
 const write = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -61,6 +62,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     memory,
     tasks,
     jobspec,
+    ui,
     mesh,
     "mesh-agent": meshAgent,
     template: async () => template(write),

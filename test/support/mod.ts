@@ -38,6 +38,7 @@ export { FederatedRegion, Federation, type FederationOptions } from "./federatio
 export { freeTcpPorts } from "./free-ports.ts";
 export { buildGoProgram, hasGo } from "./go-program.ts";
 export { GovernedServer } from "./governed-server.ts";
+export { IdentityProvider } from "./identity-provider.ts";
 export { type Minio, minioKeys, startMinio } from "./minio.ts";
 export { type Cut, Network } from "./network.ts";
 export { runProgram } from "./programs.ts";

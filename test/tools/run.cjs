@@ -90,6 +90,7 @@ const PARTS = [
   ["processes", "test/integration/", "--shard=2/3"],
   ["processes", "test/integration/", "--shard=3/3"],
   ["processes", "test/conformance/"],
+  ["ui"],
   ["processes", "test/fuzz/"],
 ];
 

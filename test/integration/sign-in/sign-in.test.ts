@@ -7,8 +7,7 @@ import { promisify } from "node:util";
 import { SignJWT } from "jose";
 import type { ClientMetadata } from "oidc-provider";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { AgentProcess, checkout, drover, freeTcpPorts, until } from "#test/support";
-import { IdentityProvider } from "./identity-provider.ts";
+import { AgentProcess, checkout, drover, freeTcpPorts, IdentityProvider, until } from "#test/support";
 
 const SECRET = "the client secret, with + and % and enough bytes";
 const folder = mkdtempSync(join(tmpdir(), "drover-sign-in-"));

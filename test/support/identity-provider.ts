@@ -7,7 +7,7 @@ import { createServer, request, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { type ClientMetadata, Provider } from "oidc-provider";
+import type { ClientMetadata } from "oidc-provider";
 
 /**
  * A real OpenID provider on HTTPS that requires PKCE. Only its UserInfo endpoint reports that the user `ada` is in the
@@ -31,6 +31,8 @@ export class IdentityProvider {
   }
 
   async start(clients: ClientMetadata[]): Promise<void> {
+    // The package is large, and few of the tests that import this module need it.
+    const { Provider } = await import("oidc-provider");
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
     const answer = new Provider(this.issuer, {
       clients,
