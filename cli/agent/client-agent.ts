@@ -48,10 +48,7 @@ export async function startClientAgent(
     setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
     readUiFile: uiFiles(options),
     toServer: (share) => link.http(share),
-    aclEnabled: options.settings.acl?.enabled ?? false,
-    hostNames: options.hostNames,
-    connectionsPerAddress: options.connectionsPerAddress,
-    responseHeaders: options.settings.http_api_response_headers ?? {},
+    ...httpSettings(options),
   });
   const readApi = apiReader(() => link.http("node"));
   const services = new RemoteServices(loadFrom(readApi, random), clock);
@@ -115,4 +112,9 @@ function storedIntroduction({ clientState }: DataDirectory, logger: Logger): str
       logger.log("warn", `cannot read the introduction token: ${failureOf(error).message}`);
     return "";
   }
+}
+
+function httpSettings({ settings, hostNames, connectionsPerAddress }: AgentOptions) {
+  const responseHeaders = settings.http_api_response_headers ?? {};
+  return { aclEnabled: settings.acl?.enabled ?? false, hostNames, connectionsPerAddress, responseHeaders };
 }

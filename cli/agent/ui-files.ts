@@ -49,6 +49,8 @@ function securityHeaders(styleNonce: string): UiFile["headers"] {
     "default-src 'none'",
     "script-src 'self'",
     `style-src 'self'${styleNonce}`,
+    // xterm.js sets true colours with style attributes, and Chrome adds such attributes while text is edited.
+    "style-src-attr 'unsafe-inline'",
     "connect-src 'self'",
     "font-src 'self'",
     "img-src 'self' data:",

@@ -20,7 +20,11 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
 
   async function visiting(address: string, visit: (visitor: Visitor) => Promise<void>): Promise<void> {
     const visitor = await Visitor.of(browser, address);
-    await visit(visitor).finally(() => visitor.context.close());
+    try {
+      await visit(visitor);
+    } finally {
+      await visitor.context.close();
+    }
     expect(visitor.errors).toEqual([]);
   }
 
@@ -48,7 +52,9 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
         200_000,
       );
       expect(assets.filter((headers) => !headers["cache-control"]?.includes("immutable"))).toEqual([]);
-      expect(html!["content-security-policy"]).toMatch(/^default-src 'none'; script-src 'self'; (?!.*unsafe)/);
+      expect(html!["content-security-policy"]).toMatch(
+        /^default-src 'none'; script-src 'self'; style-src 'self' 'nonce-/,
+      );
       for (const path of [
         "assets/missing.js",
         "assets/..%2F..%2Fcommands.json",

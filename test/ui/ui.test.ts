@@ -40,7 +40,11 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
   test.skipIf(!hasEnvoy)("shows a progressive rollout live, with its weights, charts and verdicts", async () => {
     const load = await world.beginProgressiveRollout();
     const page = await open("/ui/jobs/checkout@default");
-    await shows(page, "Canary (version 1) 25 %", "requires approval").finally(() => load.stop());
+    try {
+      await shows(page, "Canary (version 1) 25 %", "requires approval");
+    } finally {
+      await load.stop();
+    }
     const steps = await page.getByRole("table", { name: "Steps of checkout" }).innerText();
     expect(steps).toMatch(/10 %\s+Pass\s+0 of \d+ failed, p50 \d+ ms[^]*25 %\s+Pass[^]*50 %\s+Waiting/);
     expect(await page.locator("figure canvas").count()).toBe(3);

@@ -118,7 +118,7 @@ export class World {
     const { AllocatedResources } = await this.eu.call<Ports>(`/v1/allocation/${(await this.running("gateway")).ID}`);
     const port = AllocatedResources.Shared.Ports.find(({ Label }) => Label.startsWith("connect-upstream"))?.Value ?? 0;
     const settings =
-      'steps = [10, 25, 50]\ngates = [50]\ninterval = "2s"\nwarm_up = "0s"\nmax_errors = 30\nfailed_checks = 5';
+      'steps = [10, 25, 50, 100]\ngates = [50]\ninterval = "2s"\nwarm_up = "0s"\nmax_errors = 30\nfailed_checks = 5';
     await this.#submit("checkout", "v1", `progressive {\n${settings}\n}`);
     return new Load(port, 150, 60_000, 64);
   }

@@ -141,3 +141,12 @@ export function Loading() {
 export function Tag({ children }: Parent) {
   return children ? <span class="tag">{children}</span> : null;
 }
+
+/** Shows the name of a row that has no page of its own. */
+export function Name({ name, tag }: { readonly name: string; readonly tag: ComponentChildren }) {
+  return (
+    <>
+      <span class="name">{name}</span> <Tag>{tag}</Tag>
+    </>
+  );
+}

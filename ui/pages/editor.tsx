@@ -117,7 +117,7 @@ function Problems({ of, show }: { readonly of: readonly Diagnostic[]; readonly s
   return (
     <Panel title="Problems">
       <ul class="items">
-        {of.map(({ severity, summary, detail, range }, at) => (
+        {of.map(({ severity, summary, detail, range, suggestion }, at) => (
           <li key={at}>
             <div class="row">
               <Status word={severity} />
@@ -129,7 +129,7 @@ function Problems({ of, show }: { readonly of: readonly Diagnostic[]; readonly s
               )}
             </div>
             <p>
-              <Prose text={detail} />
+              <Prose text={detail} /> {suggestion && `Did you mean "${suggestion}"?`}
             </p>
           </li>
         ))}

@@ -2,7 +2,7 @@
 import { AgentMember, type RegionReplication, ReplicationStatus } from "#core/model";
 import { bool, int, list, ref, struct, text } from "#core/schema";
 import { Meter } from "../design/figures.tsx";
-import { Empty, Page, Panel, Tag } from "../design/layout.tsx";
+import { Empty, Name, Page, Panel } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
 import { counted, durationText, numberText, Prose, sentence } from "../design/text.tsx";
@@ -82,10 +82,7 @@ export function ServersPage() {
             width: 26,
             value: ({ name }) => name,
             cell: ({ name, health }) => (
-              <>
-                <span class="name">{name}</span>{" "}
-                <Tag>{health?.leader ? "leader" : health?.voter === false && "no vote"}</Tag>
-              </>
+              <Name name={name} tag={health?.leader ? "leader" : health?.voter === false && "no vote"} />
             ),
           },
           { title: "Place", width: 16, value: ({ tags }) => `${tags?.["region"]} / ${tags?.["dc"]}` },
@@ -114,10 +111,12 @@ export function ServersPage() {
 
 export function RegionsPage() {
   const [{ homeRegion }, attention] = [useApp(), useAttention()];
+  const failure = attention.regions.length === 0 ? attention.failure : undefined;
+  const views = { ...attention, regions: [], rows: attention.regions, failure };
   return (
     <Page title="Regions" summary="A region that is cut off from the others keeps working by itself.">
       <Panel title="All regions">
-        <Loaded live={{ ...attention, regions: [], rows: attention.regions, failure: attention.regions[0] ? undefined : attention.failure }} empty={null}>
+        <Loaded live={views} empty={null}>
           {() => (
             <Table
               label="All regions"
@@ -131,11 +130,7 @@ export function RegionsPage() {
                 {
                   title: "Region",
                   width: 20,
-                  cell: ({ view }) => (
-                    <>
-                      <span class="name">{view.region}</span> <Tag>{view.region === homeRegion && "this agent"}</Tag>
-                    </>
-                  ),
+                  cell: ({ view }) => <Name name={view.region} tag={view.region === homeRegion && "this agent"} />,
                 },
                 { title: "Status", width: 22, cell: ({ view }) => <RegionState view={view} /> },
                 {

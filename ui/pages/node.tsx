@@ -180,7 +180,12 @@ function Parts({ node: { drivers, nodeResources } }: { readonly node: Node }) {
             },
             {
               title: "Reason",
-              cell: ({ healthy, healthDescription }) => !healthy && <p class="muted"><Prose text={healthDescription} /></p>,
+              cell: ({ healthy, healthDescription }) =>
+                !healthy && (
+                  <p class="muted">
+                    <Prose text={healthDescription} />
+                  </p>
+                ),
             },
           ]}
         />

@@ -28,6 +28,14 @@ interface Visit {
   readonly isForScreenReader: boolean;
 }
 
+const INVITATION = (
+  <Empty
+    icon="play"
+    title="Run a command inside the task."
+    advice="It has the files and the environment of the task, and ends when you leave this page."
+  />
+);
+
 /** A link never starts a command, so the terminal opens only when the user asks for it. */
 export function TerminalPanel({ allocation: { id, namespace, taskStates } }: { readonly allocation: Allocation }) {
   const [{ session }, region, [named, setTask]] = [useApp(), useRegion(), useParameter("task")];
@@ -85,13 +93,7 @@ export function TerminalPanel({ allocation: { id, namespace, taskStates } }: { r
             <div ref={frame} />
           </div>
         )}
-        {!visit && task && (
-          <Empty
-            icon="play"
-            title="Run a command inside the task."
-            advice="It has the files and the environment of the task, and ends when you leave this page."
-          />
-        )}
+        {!visit && task && INVITATION}
         {!visit && !task && <Empty title="No task is running." advice="A terminal needs a running task." />}
       </Panel>
       {task && (
@@ -111,7 +113,6 @@ function connect(
   fail: (reason: Failure) => void,
 ): () => void {
   const terminal = new Terminal({
-    documentOverride: documentWithinPolicy(),
     screenReaderMode: isForScreenReader,
     fontFamily: getComputedStyle(frame).getPropertyValue("--mono"),
     fontSize: 13,
@@ -123,7 +124,7 @@ function connect(
   const sendSize = (): void => send({ tty_size: { height: terminal.rows, width: terminal.cols } });
   terminal.loadAddon(fit);
   terminal.attachCustomKeyEventHandler(({ key, shiftKey }) => !(key === "Tab" && shiftKey));
-  terminal.open(frame);
+  withStyleNonce(() => terminal.open(frame));
   terminal.onResize(sendSize);
   terminal.onData((text) => {
     const bytes = utf8Encode(text);
@@ -156,23 +157,15 @@ function connect(
   };
 }
 
-/**
- * Returns a document whose elements satisfy the content security policy. xterm.js creates style sheets, which need the
- * nonce, and writes `style` attributes, which are allowed only through the CSS object model.
- */
-function documentWithinPolicy(): Document {
-  const createElement = (name: string): HTMLElement => {
-    const element = document.createElement(name);
-    if (name === "style") element.nonce = metaOf("style-nonce");
-    const setAttribute = element.setAttribute.bind(element);
-    element.setAttribute = (key, value) =>
-      void (key === "style" ? (element.style.cssText = value) : setAttribute(key, value));
-    return element;
-  };
-  return new Proxy(document, {
-    get(target, key) {
-      const value: unknown = key === "createElement" ? createElement : Reflect.get(target, key);
-      return typeof value === "function" ? (value.bind(target) as unknown) : value;
-    },
-  });
+/** xterm.js creates its style sheets when it opens, and has no option for the nonce of the content security policy. */
+function withStyleNonce(open: () => void): void {
+  const create = document.createElement.bind(document);
+  const createElement = (name: string): HTMLElement =>
+    Object.assign(create(name), name === "style" && { nonce: metaOf("style-nonce") });
+  Object.assign(document, { createElement });
+  try {
+    open();
+  } finally {
+    Reflect.deleteProperty(document, "createElement");
+  }
 }

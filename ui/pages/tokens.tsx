@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { type Failure, type Result, shortId } from "#core/base";
 import { AclTokenStub, AuthMethodStub } from "#core/model";
 import { Copyable, Field } from "../design/controls.tsx";
-import { Empty, Facts, Notice, Page, Panel, Tag } from "../design/layout.tsx";
+import { Empty, Facts, Name, Notice, Page, Panel, Tag } from "../design/layout.tsx";
 import { Ago } from "../design/text.tsx";
 import { Actions } from "../parts/action.tsx";
 import { FailureNotice, List, RegionChoice } from "../parts/loaded.tsx";
@@ -64,11 +64,7 @@ export function TokensPage() {
           {
             title: "Name",
             value: ({ name }) => name,
-            cell: ({ name, accessorId }) => (
-              <>
-                <span class="name">{name}</span> <Tag>{accessorId === own?.accessorId && "you"}</Tag>
-              </>
-            ),
+            cell: ({ name, accessorId }) => <Name name={name} tag={accessorId === own?.accessorId && "you"} />,
           },
           {
             title: "Accessor",

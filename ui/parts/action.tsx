@@ -117,7 +117,7 @@ async function perform(app: App, action: Action, values: Values): Promise<Failur
       query: { namespace: action.namespace, ...query },
       body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
     });
-  const result = await action.run(values, call, api);
+  const result = await action.run(values, call, app.session.reads.inRegion(action.region));
   const isOpen = app.action.value === action;
   if (!result.ok && isOpen) return result.failure;
   app.confirmation.value = result.ok

@@ -53,6 +53,14 @@ function Reason({ row }: { readonly row: AllocationRow }) {
   );
 }
 
+const NO_ALLOCATIONS = (
+  <Empty
+    icon="grid"
+    title="There are no allocations."
+    advice="An allocation appears when the scheduler places a group of a job on a node."
+  />
+);
+
 interface AllocationsProps {
   readonly live: Live<AllocationRow>;
   /** The object whose allocations are listed needs no column. */
@@ -76,13 +84,7 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
       rows={rows}
       tools={tools}
       keyOf={({ id }) => id}
-      empty={
-        <Empty
-          icon="grid"
-          title="There are no allocations."
-          advice="An allocation appears when the scheduler places a group of a job on a node."
-        />
-      }
+      empty={NO_ALLOCATIONS}
       columns={[
         {
           title: "ID",

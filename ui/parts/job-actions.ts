@@ -1,4 +1,3 @@
-import type { ApiClient } from "#core/api";
 import { ok, type Result, shortId, toBase64, utf8Encode } from "#core/base";
 import {
   type AllocListStub,
@@ -12,7 +11,7 @@ import {
 } from "#core/model";
 import { encodeJson } from "#core/wire";
 import { counted } from "../design/text.tsx";
-import type { Action } from "../state/action.ts";
+import type { Action, Call } from "../state/action.ts";
 import { pageHref } from "../state/links.ts";
 
 export function scaleGroup({ id, namespace }: Job, { name, count, scaling }: TaskGroup, region: string): Action {
@@ -107,14 +106,14 @@ export function restartJob({ id, namespace }: Job, running: readonly AllocListSt
     effect: () =>
       `The tasks of ${counted(running.length, "allocation")} restart in place, one allocation after the other. The first failure ends the restart, and so does closing this tab.`,
     command: () => ["job restart", ["-on-error=fail"], id],
-    run: (_values, _call, api) => restartEach(running, api),
+    run: (_values, call) => restartEach(running, call),
     done: `Job ${id} has been restarted.`,
   };
 }
 
-async function restartEach(allocations: readonly AllocListStub[], api: ApiClient): Promise<Result<void>> {
+async function restartEach(allocations: readonly AllocListStub[], call: Call): Promise<Result<void>> {
   for (const { id } of allocations) {
-    const done = await api.call("allocation.restart", { params: { id } });
+    const done = await call({ params: { id } });
     if (!done.ok)
       return { ok: false, failure: { ...done.failure, message: `Allocation ${shortId(id)}: ${done.failure.message}` } };
   }

@@ -30,7 +30,7 @@ export interface Action {
   readonly fields?: readonly ActionField[];
   readonly effect: (values: Values) => string;
   readonly command: (values: Values) => Command;
-  /** `call` sends a request to the endpoint, in the region and the namespace of the action. */
+  /** `call` sends a request to the endpoint, in the region and the namespace of the action. `api` only reads. */
   readonly run: (values: Values, call: Call, api: ApiClient) => Promise<Result<unknown>>;
   /** The confirmation that is shown afterwards. */
   readonly done: string;
