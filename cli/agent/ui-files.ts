@@ -5,7 +5,7 @@ import type { AgentOptions } from "./options.ts";
 
 const FOLDER = new URL("../../ui/", import.meta.url);
 /** Matches the files that the build writes. Their names contain a hash of the content. */
-const ASSET = /^assets\/[\w-]+\.(\w+)$/;
+const ASSET = /^assets\/[\w.-]+\.(\w+)$/;
 const TYPES: ReadonlyMap<string, string> = new Map([
   ["js", "text/javascript; charset=utf-8"],
   ["css", "text/css; charset=utf-8"],

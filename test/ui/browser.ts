@@ -58,7 +58,7 @@ export async function shows(page: Page, ...texts: readonly (string | RegExp)[]):
           cause: error,
         });
       });
-  await page.waitForFunction("!document.querySelector('[aria-busy]')");
+  await page.locator("[aria-busy]").first().waitFor({ state: "detached" });
 }
 
 /** Returns the violations of accessibility rules that axe-core finds. */

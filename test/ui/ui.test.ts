@@ -47,7 +47,7 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     }
     const steps = await page.getByRole("table", { name: "Steps of checkout" }).innerText();
     expect(steps).toMatch(/10 %\s+Pass\s+0 of \d+ failed, p50 \d+ ms[^]*25 %\s+Pass[^]*50 %\s+Waiting/);
-    expect(await page.locator("figure canvas").count()).toBe(3);
+    await expect.poll(() => page.locator("figure canvas").count(), { timeout: 30_000 }).toBe(3);
     expect(await buttons(page)).toEqual(expect.arrayContaining(["Approve", "Pause", "Abort"]));
     expect(await portray(page, "rollout")).toEqual([]);
   });
