@@ -233,7 +233,7 @@ function Groups({ job, allocations }: Props) {
         total={Math.max(group.count, count("running", group) + count("pending", group))}
       />
       {count("running", group)}
-      {hasCount && ` of ${group.count}`}
+      {hasCount && (count("running", group) > group.count ? `, ${group.count} wanted` : ` of ${group.count}`)}
     </span>
   );
   return (
