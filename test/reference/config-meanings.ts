@@ -368,7 +368,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     min_quorum: usually(0, "Failed servers are not removed if fewer voters than this would remain."),
   },
   plugin: {
-    "": "Configures a [task driver](../../drivers.md). The label of the block is the name of a built-in driver, or the file name of a [plugin](../../plugins.md).",
+    "": "Configures a [task driver](../../drivers.md) or a device plugin. The label of the block is the name of a built-in driver, or the file name of a [plugin](../../plugins.md).",
     args: "The arguments with which a plugin is started.",
     config: "The settings of the driver or plugin.",
   },

@@ -242,7 +242,7 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     iops: "This old setting has no effect.",
     secrets: "The size of the task's `secrets` folder in MB. This version cannot run a task that sets it.",
   },
-  device: { "": "Asks for devices, such as `nvidia/gpu`.", count: "The number of devices." },
+  device: { "": "Asks for [devices](../../devices.md), such as `nvidia/gpu`.", count: "The number of devices." },
   numa: {
     "": "Says whether the cores of the task should belong to one NUMA node.",
     affinity: "The strength of that wish: `none`, `prefer` or `require`.",
