@@ -71,7 +71,7 @@ export interface ScalingCheck {
 }
 
 /** A policy that the region acts on, with all its defaults. */
-export interface Plan {
+export interface ScalingPlan {
   readonly intervalMs: number;
   readonly cooldownMs: number;
   readonly upCooldownMs: number;

@@ -1,14 +1,14 @@
 import type { Job, TaskGroup } from "#core/model";
-import { type AutoscalerSettings, defaultSettings, type Plan } from "./plan.ts";
+import { type AutoscalerSettings, defaultSettings, type ScalingPlan } from "./plan.ts";
 import { readCheck } from "./read-check.ts";
-import { BLOCKS_MAX, type Findings, quote, Section } from "./section.ts";
+import { BLOCKS_MAX, type PolicyProblems, quote, Section } from "./section.ts";
 
 const INTERVAL_MIN_MS = 1000;
 const INTERVAL_MAX_MS = 86_400_000;
 
 /** Says whether the region acts on a policy. If it does not, `reason` says why. */
 export type Standing =
-  | { readonly state: "active"; readonly plan: Plan; readonly warnings: readonly string[] }
+  | { readonly state: "active"; readonly plan: ScalingPlan; readonly warnings: readonly string[] }
   | { readonly state: "disabled" | "external"; readonly reason: string; readonly warnings?: readonly string[] }
   | { readonly state: "invalid"; readonly reason: string; readonly errors: readonly string[] };
 
@@ -17,8 +17,8 @@ type Group = Pick<TaskGroup, "name" | "scaling">;
 
 /** Reads the policy of a group. The result is undefined if it has no checks, and so only limits the count. */
 export function readPolicy(job: JobName, group: Group, settings: AutoscalerSettings): Standing | undefined {
-  const findings: Findings = { errors: [], warnings: [], foreign: [] };
-  const policy = new Section(group.scaling?.policy ?? {}, "scaling.policy", "", findings);
+  const problems: PolicyProblems = { errors: [], warnings: [], foreign: [] };
+  const policy = new Section(group.scaling?.policy ?? {}, "scaling.policy", "", problems);
   if (!policy.has("check")) return undefined;
   const owner = policy.choice("autoscaler", ["builtin", "external"]);
   if (owner === "external") return { state: "external", reason: 'the policy says autoscaler = "external"' };
@@ -29,10 +29,10 @@ export function readPolicy(job: JobName, group: Group, settings: AutoscalerSetti
   const isDryRun = readDryRun(policy, { Namespace: job.namespace, Job: job.id, Group: group.name });
   const plan = { ...readPlan(policy, job.namespace, settings), isDryRun, insists: owner === "builtin" };
   policy.warnOfUnknown();
-  return standingOf(plan, findings);
+  return standingOf(plan, problems);
 }
 
-function standingOf(plan: Plan, { errors, warnings, foreign: [reason] }: Findings): Standing {
+function standingOf(plan: ScalingPlan, { errors, warnings, foreign: [reason] }: PolicyProblems): Standing {
   // A policy for another autoscaler may follow other rules, so its errors are not reported.
   if (reason !== undefined) {
     const advice = 'write autoscaler = "external" in the policy if that is intended';
@@ -48,13 +48,13 @@ function readPlan(
   policy: Section,
   namespace: string,
   settings: AutoscalerSettings,
-): Omit<Plan, "isDryRun" | "insists"> {
+): Omit<ScalingPlan, "isDryRun" | "insists"> {
   const sources = settings.sources
     .filter(({ namespaces }) => namespaces.includes("*") || namespaces.includes(namespace))
     .map(({ name }) => name);
   const failsByDefault = policy.choice("on_check_error", ["fail", "ignore"]) === "fail";
   const blocks = policy.blocks("check");
-  if (blocks.length > BLOCKS_MAX) policy.findings.foreign.push(`the region runs at most ${BLOCKS_MAX} checks`);
+  if (blocks.length > BLOCKS_MAX) policy.problems.foreign.push(`the region runs at most ${BLOCKS_MAX} checks`);
   const intervalMs = policy.durationMs("evaluation_interval") ?? settings.intervalMs;
   const cooldownMs = policy.durationMs("cooldown") ?? settings.cooldownMs;
   return {
@@ -68,11 +68,11 @@ function readPlan(
 /** Reads `dry-run` from the policy and its target, and notes a target that is not the policy's own group. */
 function readDryRun(policy: Section, own: Readonly<Record<string, string>>): boolean {
   const targets = policy.blocks("target");
-  if (targets.length > BLOCKS_MAX) policy.findings.foreign.push(`the region reads at most ${BLOCKS_MAX} targets`);
+  if (targets.length > BLOCKS_MAX) policy.problems.foreign.push(`the region reads at most ${BLOCKS_MAX} targets`);
   for (const target of targets) {
     const isOwnGroup = Object.entries(own).every(([key, name]) => (target.text(key) ?? name) === name);
     if (!["nomad-target", "nomad"].includes(target.label) || !isOwnGroup)
-      policy.findings.foreign.push(`the target ${quote(target.label)} is not the group itself`);
+      policy.problems.foreign.push(`the target ${quote(target.label)} is not the group itself`);
   }
   const isDryRun = [policy, ...targets].map((each) => each.choice("dry-run", ["true", "false"])).includes("true");
   for (const target of targets) target.warnOfUnknown();

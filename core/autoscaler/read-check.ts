@@ -24,7 +24,7 @@ const strategies: ReadonlyMap<string, ReadStrategy> = new Map<string, ReadStrate
   ["pass-through", () => ({ kind: "pass-through" })],
 ]);
 
-/** Reads a `check` block. If the result is undefined, the findings of the block say why. */
+/** Reads a `check` block. If the result is undefined, the problems of the block say why. */
 export function readCheck(
   block: Section,
   sources: readonly string[],
@@ -106,7 +106,7 @@ function readQueueQuery(block: Section, text: string): Query | undefined {
   return block.refuse("query", `must be one of ${queues.map((name) => `${name}/JOB`).join(", ")}`);
 }
 
-function foreign({ findings }: Section, what: string): undefined {
-  findings.foreign.push(`the region has no ${what}`);
+function foreign({ problems }: Section, what: string): undefined {
+  problems.foreign.push(`the region has no ${what}`);
   return undefined;
 }

@@ -1,6 +1,6 @@
 import type { ScalingFinding } from "#core/model";
 import { FleetHistory } from "./fleet-history.ts";
-import type { ScalingCheck, Plan } from "./plan.ts";
+import type { ScalingCheck, ScalingPlan } from "./plan.ts";
 import { quote } from "./section.ts";
 import { type Fleet, isWithin, type Measurement, wishOf } from "./strategies.ts";
 
@@ -38,14 +38,14 @@ const MISSING: Measurement = { error: "nothing was measured" };
 export class Scaler {
   /** The result of each check in the latest evaluation. */
   findings: readonly ScalingFinding[] = [];
-  readonly #plan: Plan;
+  readonly #plan: ScalingPlan;
   readonly #history: FleetHistory;
   /** For each check, the number of consecutive evaluations whose value was within its bounds. */
   readonly #streaks: number[];
   /** The period in which all evaluations have asked for fewer than `from` allocations, and their highest count. */
   #surplus: { readonly from: number; readonly sinceMs: number; readonly peak: number } | undefined;
 
-  constructor(plan: Plan) {
+  constructor(plan: ScalingPlan) {
     this.#plan = plan;
     this.#history = new FleetHistory(Math.max(0, ...plan.checks.map((check) => lagMsOf(check, plan))));
     this.#streaks = plan.checks.map(() => 0);
@@ -131,7 +131,7 @@ export class Scaler {
 }
 
 /** Returns the age of the oldest events that may influence a measurement. */
-function lagMsOf({ query }: ScalingCheck, { intervalMs }: Plan): number {
+function lagMsOf({ query }: ScalingCheck, { intervalMs }: ScalingPlan): number {
   if (query.kind === "prometheus") return query.windowMs + query.offsetMs;
   return query.kind === "usage" ? intervalMs : 0;
 }

@@ -2,7 +2,7 @@ import { ExactNumber, nearest, ownMember } from "#core/base";
 import { parseDuration } from "#core/values";
 
 /** The problems that were found in a policy. Each error and warning begins with the path of its field. */
-export interface Findings {
+export interface PolicyProblems {
   readonly errors: string[];
   readonly warnings: string[];
   /** The parts of the policy that only another autoscaler can provide. */
@@ -31,16 +31,16 @@ export function suggestion(wrong: string, known: Iterable<string>): string {
 /** One block of a policy. Jobs store a policy as free-form JSON, so every value is checked when it is read. */
 export class Section {
   readonly label: string;
-  readonly findings: Findings;
+  readonly problems: PolicyProblems;
   readonly #fields: Fields;
   readonly #path: string;
   readonly #asked = new Set<string>();
 
-  constructor(fields: Fields, path: string, label: string, findings: Findings) {
+  constructor(fields: Fields, path: string, label: string, problems: PolicyProblems) {
     this.#fields = fields;
     this.#path = path;
     this.label = label;
-    this.findings = findings;
+    this.problems = problems;
   }
 
   has(name: string): boolean {
@@ -49,7 +49,7 @@ export class Section {
 
   /** Notes an error in an argument, or in the block itself if `name` is empty. */
   refuse(name: string, message: string): undefined {
-    this.findings.errors.push(`${this.#path}${name && `.${name}`}: ${message}`);
+    this.problems.errors.push(`${this.#path}${name && `.${name}`}: ${message}`);
     return undefined;
   }
 
@@ -94,7 +94,7 @@ export class Section {
         for (const fields of listOf(bodies[label])) {
           if (!isFields(fields))
             return this.refuse(type, `must be a block with a name, as in ${type} "NAME" { … }`) ?? [];
-          found.push(new Section(fields, `${this.#path}.${type}[${quote(label)}]`, label, this.findings));
+          found.push(new Section(fields, `${this.#path}.${type}[${quote(label)}]`, label, this.problems));
           if (found.length > BLOCKS_MAX) return found;
         }
     }
@@ -105,7 +105,7 @@ export class Section {
   warnOfUnknown(): void {
     const unknown = Object.keys(this.#fields).find((name) => !this.#asked.has(name));
     if (unknown === undefined) return;
-    this.findings.warnings.push(`${this.#path}: ${quote(unknown)} has no effect${suggestion(unknown, this.#asked)}`);
+    this.problems.warnings.push(`${this.#path}: ${quote(unknown)} has no effect${suggestion(unknown, this.#asked)}`);
   }
 
   #value(name: string): unknown {

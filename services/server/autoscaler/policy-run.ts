@@ -1,4 +1,4 @@
-import { type ScalingDecision, type Plan, Scaler } from "#core/autoscaler";
+import { type ScalingDecision, type ScalingPlan, Scaler } from "#core/autoscaler";
 import { failureOf, messageWithHint, ok, type Result, type TimerHandle } from "#core/base";
 import { AUTOSCALER_MARK, type Job, type ScalingStatus, type TaskGroup } from "#core/model";
 import type { Submitter } from "#server/jobs";
@@ -27,7 +27,7 @@ interface Outcome {
 export class PolicyRun {
   /** The result of the latest evaluation. */
   latest: Pick<ScalingStatus, "state" | "reason" | "evaluateTimeMs" | "checks"> | undefined;
-  readonly plan: Plan;
+  readonly plan: ScalingPlan;
   readonly #ports: AutoscalerPorts;
   readonly #sources: Sources;
   readonly #name: { readonly namespace: string; readonly jobId: string; readonly group: string };
@@ -36,7 +36,7 @@ export class PolicyRun {
   #timer: TimerHandle | undefined;
   #problems = 0;
 
-  constructor(ports: AutoscalerPorts, sources: Sources, job: Job, group: string, plan: Plan) {
+  constructor(ports: AutoscalerPorts, sources: Sources, job: Job, group: string, plan: ScalingPlan) {
     this.#ports = ports;
     this.#sources = sources;
     this.#name = { namespace: job.namespace, jobId: job.id, group };

@@ -1,10 +1,10 @@
-import type { ScalingCheck, Plan, Strategy } from "#core/autoscaler";
+import type { ScalingCheck, ScalingPlan, Strategy } from "#core/autoscaler";
 import type { Prng } from "#core/base";
 
 /** A policy, a group and its load. All times are in seconds. */
 export interface Scenario {
   readonly kind: "target-value" | "threshold" | "queue";
-  readonly plan: Plan;
+  readonly plan: ScalingPlan;
   readonly min: number;
   readonly max: number;
   /** The value of each allocation at which the group grows. */
