@@ -15,7 +15,10 @@ export class FleetHistory {
     this.#lagMs = lagMs;
   }
 
-  observe(nowMs: number, count: number, running: number, starting: number): Fleet {
+  observe(
+    nowMs: number,
+    { count, running, starting }: Readonly<Record<"count" | "running" | "starting", number>>,
+  ): Fleet {
     const samples = this.#samples;
     const horizonMs = nowMs - this.#lagMs;
     if (count !== this.#count) this.#settlingSinceMs = nowMs;

@@ -32,6 +32,13 @@ interface Wish {
   readonly finding: ScalingFinding;
 }
 
+/** A period in which all evaluations have asked for fewer than `from` allocations. `peak` is their highest count. */
+interface Surplus {
+  readonly from: number;
+  readonly sinceMs: number;
+  readonly peak: number;
+}
+
 const MISSING: Measurement = { error: "nothing was measured" };
 
 /** Decides the count of one group. Its memory is lost with the leader, which can only delay a change. */
@@ -42,8 +49,7 @@ export class Scaler {
   readonly #history: FleetHistory;
   /** For each check, the number of consecutive evaluations whose value was within its bounds. */
   readonly #streaks: number[];
-  /** The period in which all evaluations have asked for fewer than `from` allocations, and their highest count. */
-  #surplus: { readonly from: number; readonly sinceMs: number; readonly peak: number } | undefined;
+  #surplus: Surplus | undefined;
 
   constructor(plan: ScalingPlan) {
     this.#plan = plan;
@@ -53,9 +59,9 @@ export class Scaler {
 
   /** Evaluates the policy. `measurements` has one entry for each check, and `nowMs` is monotonic. */
   decide(nowMs: number, situation: Situation, measurements: readonly Measurement[]): ScalingDecision {
-    const { count, min, max, running, starting, hold } = situation;
+    const { count, min, max, hold } = situation;
     const { checks } = this.#plan;
-    const fleet = this.#history.observe(nowMs, count, running, starting);
+    const fleet = this.#history.observe(nowMs, situation);
     this.findings = checks.map((check, at) => this.#judge(check, at, measurements[at] ?? MISSING, fleet));
     // The period of surplus ends unless this evaluation asks for fewer allocations too.
     const surplus = this.#surplus?.from === count ? this.#surplus : undefined;
@@ -74,7 +80,7 @@ export class Scaler {
         this.#surplus = { ...surplus, peak: Math.max(surplus.peak, wish.count) };
       return { state: "waiting", count, reason: "some running allocations have not been measured" };
     }
-    if (wish && wish.count < count) return this.#shrink(nowMs, wish, situation, surplus?.sinceMs, surplus?.peak);
+    if (wish && wish.count < count) return this.#shrink(nowMs, wish, situation, surplus);
     if (fleet.isSettling)
       return { state: "waiting", count, reason: "the measurements do not describe the present allocations yet" };
     return { state: "steady", count, reason: "the checks ask for no change" };
@@ -90,6 +96,7 @@ export class Scaler {
     if (query.kind !== "none" && !Number.isFinite(value))
       return { name, value: null, count: null, error: `the value is ${value}` };
     let hits = strategy.kind === "threshold" ? values.filter((each) => isWithin(strategy, each)).length : 0;
+    // A range brings its own history. For a single value, the consecutive evaluations within the bounds count instead.
     if (hits > 0 && !(query.kind === "prometheus" && query.isRange)) hits = this.#streaks[at] = streak + 1;
     const measured = missing === 0 ? fleet : { ...fleet, fewest: Math.max(0, fleet.fewest - missing) };
     const wish = wishOf(check, value, hits, measured, this.#plan.checks);
@@ -111,14 +118,14 @@ export class Scaler {
     nowMs: number,
     wish: Wish,
     { count, min, sinceScaledMs }: Situation,
-    sinceMs = nowMs,
-    before = 0,
+    surplus: Surplus | undefined,
   ): ScalingDecision {
     const { cooldownMs, checks } = this.#plan;
     // Without allocations there is no usage to measure, so such a policy could never bring the group back from zero.
     const floor = checks.every(({ query }) => query.kind === "usage") ? Math.max(1, min) : min;
     if (count <= floor) return { state: "steady", count, reason: `${wishText(wish)}, but the minimum is ${floor}` };
-    const peak = Math.max(before, wish.count, floor);
+    const sinceMs = surplus?.sinceMs ?? nowMs;
+    const peak = Math.max(surplus?.peak ?? 0, wish.count, floor);
     const leftMs = cooldownMs - Math.min(sinceScaledMs, nowMs - sinceMs);
     if (leftMs > 0) {
       this.#surplus = { from: count, sinceMs, peak };
