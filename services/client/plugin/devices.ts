@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { durationFromMs, type Timestamp, timestampMs } from "@bufbuild/protobuf/wkt";
 import { err, ok, type Result } from "#core/base";
-import { deviceModelName, type NodeDeviceResource } from "#core/model";
+import { deviceModelName, nodeDeviceLimits, type NodeDeviceResource } from "#core/model";
 import type { DeviceGroupStats, DeviceSource, Reservation } from "#client/device";
 import { type DeviceGroup, DevicePlugin, type StatsResponse } from "#plugin-protocol/device";
 import type { StatObject, StatValue } from "#plugin-protocol/structs";
@@ -12,8 +12,6 @@ import { firstReport, type Plugin, type PluginRole } from "./plugin.ts";
 const MEASURE_EVERY_MS = 1_000;
 const CONNECT_MS = 30_000;
 const RESERVE_MS = 120_000;
-/** The maximum number of devices of one plugin. They are stored in the state of the region. */
-const DEVICES_MAX = 1_024;
 
 /** The devices of one plugin. */
 export class PluginDevices implements DeviceSource, PluginRole {
@@ -63,8 +61,8 @@ export class PluginDevices implements DeviceSource, PluginRole {
 
   #found(groups: readonly DeviceGroup[]): void {
     const present = groups.filter(({ devices }) => devices.length > 0);
-    if (present.reduce((count, { devices }) => count + devices.length, 0) > DEVICES_MAX)
-      return this.#fail(`the plugin reports more than ${DEVICES_MAX} devices`);
+    if (present.reduce((count, { devices }) => count + devices.length, 0) > nodeDeviceLimits.instances)
+      return this.#fail(`the plugin reports more than ${nodeDeviceLimits.instances} devices`);
     this.#problem = "";
     this.#replace(
       present.map(groupOf).sort((left, right) => (deviceModelName(left) < deviceModelName(right) ? -1 : 1)),
