@@ -20,7 +20,8 @@ function remedyOf(job: Job, id: string, fault: CsiFault): string {
       return `add a node in one of the topologies that ${status} lists`;
     case "no-plugin":
       return `run a job with a \`csi_plugin\` block for ${fault.volume.pluginId} on the node`;
-    default:
+    case "unfinished":
+    case "unhealthy":
       return `see \`drover plugin status ${fault.volume.pluginId}\``;
   }
 }
