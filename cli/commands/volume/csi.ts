@@ -61,6 +61,7 @@ export async function findPluginId({ api, program }: Context, wanted: string): P
   if (!found.ok) return found;
   const ids = found.value.map(({ id }) => id);
   const [first] = ids;
+  // The misspelling "plugins(s)" is that of Nomad's command, whose output scripts may match.
   if (first === undefined)
     return err("not_found", `No plugins(s) with prefix or ID ${JSON.stringify(wanted)} found`, {
       hint: `\`${program} plugin status\` lists the plugins`,
