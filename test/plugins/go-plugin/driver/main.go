@@ -5,8 +5,11 @@ package main
 import (
 	"context"
 	"flag"
+	"os"
 	"os/exec"
 	"sync"
+	"syscall"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 	"google.golang.org/grpc"
@@ -81,6 +84,10 @@ func (d *driver) Capabilities(context.Context, *pb.CapabilitiesRequest) (*pb.Cap
 }
 
 func (d *driver) Fingerprint(_ *pb.FingerprintRequest, stream pb.Driver_FingerprintServer) error {
+	// A test creates this file to make the next process crash after it has been configured.
+	if os.Remove(os.Args[0]+".crash") == nil {
+		crash()
+	}
 	err := stream.Send(&pb.FingerprintResponse{
 		Health:            pb.FingerprintResponse_HEALTHY,
 		HealthDescription: "Healthy",
@@ -91,6 +98,17 @@ func (d *driver) Fingerprint(_ *pb.FingerprintRequest, stream pb.Driver_Fingerpr
 	})
 	<-stream.Context().Done()
 	return err
+}
+
+// crash exits once the agent waits for the plugin. A child keeps the sockets open for a moment, so that the agent sees
+// the exit before any call fails.
+func crash() {
+	time.Sleep(time.Second)
+	for descriptor := uintptr(3); descriptor < 64; descriptor++ {
+		syscall.Syscall(syscall.SYS_FCNTL, descriptor, syscall.F_SETFD, 0)
+	}
+	exec.Command("sleep", "1").Start()
+	os.Exit(2)
 }
 
 func (d *driver) TaskEvents(_ *pb.TaskEventsRequest, stream pb.Driver_TaskEventsServer) error {
