@@ -25,7 +25,7 @@ import { PluginNetworks } from "./networks.ts";
 import { firstReport, type Plugin, type PluginRole } from "./plugin.ts";
 import { Records } from "./records.ts";
 import { PluginRun, type RunRecord, runRecords } from "./run.ts";
-import { cgroupOf, openPipes } from "./surroundings.ts";
+import { cgroupOf, openPipes, watchPipes } from "./surroundings.ts";
 import { taskIdOf, taskOf } from "./task.ts";
 import { UsageMeter } from "./usage.ts";
 import { refuseUser } from "./users.ts";
@@ -158,6 +158,7 @@ export class PluginDriver implements Driver, PluginRole {
       await this.#discard(runId);
       return err("not_found", `the plugin has not confirmed the start of run ${runId}`);
     }
+    watchPipes(runId, watcher, this.#context);
     // While the plugin is away, the task is assumed to run. Waiting for it would keep the whole node from being ready.
     await run.reach(0);
     run.watcher = watcher;

@@ -1,10 +1,11 @@
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { canCreateCgroups, hierarchies } from "#client/cgroup";
 import type { DriverContext, LaunchRequest, RunWatcher } from "#client/driver/contract";
 import { listenerOf, outputRules } from "#client/driver/supervised";
-import { findTool } from "#client/supervisor";
+import { findTool, type RunListener } from "#client/supervisor";
 
 const FOREVER_SECONDS = String(2 ** 31 - 1);
 
@@ -22,8 +23,20 @@ export async function openPipes(
   if (command === undefined) return err("unavailable", "the program sleep is missing on this node; install coreutils");
   const outputs = { stdout: outputRules(logs, "stdout"), stderr: outputRules(logs, "stderr") };
   const placeholder = { runId, command, args: [FOREVER_SECONDS], cwd: "/", env: {}, ...outputs };
-  const started = await supervisor.start(placeholder, { ...listenerOf(runId, watcher), exited: () => undefined });
+  const started = await supervisor.start(placeholder, placeholderListener(runId, watcher));
   return started.ok ? ok(supervisor.pipesOf(runId)) : started;
+}
+
+/**
+ * Listens to the placeholder that an earlier agent has started. A supervisor that dies is replaced only while somebody
+ * listens to one of its runs, and without a supervisor the task would block on its output.
+ */
+export function watchPipes(runId: string, watcher: RunWatcher, { supervisor }: DriverContext): void {
+  if (existsSync(supervisor.pipesOf(runId).stdout)) void supervisor.attach(runId, placeholderListener(runId, watcher));
+}
+
+function placeholderListener(runId: string, watcher: RunWatcher): RunListener {
+  return { ...listenerOf(runId, watcher), exited: () => undefined };
 }
 
 /** Names the control group of a run. Plugins expect the agent to create one only under version 2. */

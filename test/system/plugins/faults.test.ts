@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
@@ -33,4 +33,17 @@ withGo("a task survives a plugin that crashes again before its first fingerprint
   await until("the plugin has crashed", () => node.agent.output.includes("it exited with code 2"));
   expect(await node.command("alloc", "exec", alloc.ID, "echo", "alive")).toEqual({ code: 0, out: "alive\n" });
   expect(isSame(task)).toBe(true);
+});
+
+withGo("the output of a task that was taken over is still read after the supervisor has died", async () => {
+  const script = "until [ -e go ]; do sleep 0.1; done; head -c 300000 /dev/zero; touch written";
+  const alloc = await node.run("talker", { Driver: "shell", Config: { script: `${script}; ${SILENT}` } });
+  await node.agent.stop();
+  await node.start();
+  // When this command has run, the new agent has taken over the task.
+  await until("the task is known", async () => (await node.command("alloc", "exec", alloc.ID, "true")).code === 0);
+  const identity = readFileSync(join(node.folder, "data/client/supervisor/supervisor.json"), "utf8");
+  process.kill(Number(/"pid":(\d+)/.exec(identity)?.[1]), "SIGKILL");
+  writeFileSync(node.pathIn(alloc, "main/go"), "");
+  await until("the task has written its output", () => existsSync(node.pathIn(alloc, "main/written")), 15_000);
 });
