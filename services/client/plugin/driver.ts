@@ -34,7 +34,7 @@ import { refuseUser } from "./users.ts";
 const START_CONNECT_MS = 30_000;
 /** The time for which a signal or a command waits for such a plugin. */
 const CALL_CONNECT_MS = 10_000;
-/** When the agent stops, this is the time for starts that are under way, and then for the plugin's own cleanup. */
+/** When the agent stops, this is the time for starts that are under way, and then for each step of the cleanup. */
 const LEAVE_MS = 1_000;
 const DESCRIPTION = "description";
 /** The node never learns the process of a task, which may not even be on this machine. */
@@ -112,6 +112,7 @@ export class PluginDriver implements Driver, PluginRole {
     const waiter = new AbortController();
     void Promise.all(this.#starts.values()).then(() => waiter.abort());
     await sleep(this.#context.timers, LEAVE_MS, waiter.signal);
+    await Promise.all([...this.#starts.keys()].map((runId) => this.#abandon(runId, channel)));
     await channel.call(Service.method.shutdown, {}, { timeoutMs: LEAVE_MS, signal: channel.closed });
   }
 
@@ -136,9 +137,21 @@ export class PluginDriver implements Driver, PluginRole {
     this.#starts.set(runId, starting);
     // The call is not cancelled, because the plugin might start the task anyway, and nobody would have its handle.
     return new Promise((resolve) => {
-      signal?.addEventListener("abort", () => resolve(CANCELLED), { once: true });
+      const cancel = (): void => {
+        if (!this.#context.closed.aborted) void this.#abandon(runId, channel);
+        resolve(CANCELLED);
+      };
+      signal?.addEventListener("abort", cancel, { once: true });
       void starting.then(resolve);
     });
+  }
+
+  /** Kills what a start that is under way has created so far. Without a handle, no later process could do that. */
+  async #abandon(runId: string, channel: Channel): Promise<void> {
+    const record = this.#runs.get(runId)?.run.record;
+    if (record === undefined || record.handle !== undefined) return;
+    const limits = { timeoutMs: LEAVE_MS };
+    await channel.call(Service.method.destroyTask, { taskId: record.taskId, force: true }, limits);
   }
 
   /** Follows a task that has started and is still wanted. If the agent is stopping, the next agent decides about it. */

@@ -47,3 +47,17 @@ withGo("the output of a task that was taken over is still read after the supervi
   writeFileSync(node.pathIn(alloc, "main/go"), "");
   await until("the task has written its output", () => existsSync(node.pathIn(alloc, "main/written")), 15_000);
 });
+
+withGo("a task whose start is never confirmed ends when the agent stops, and when its job is stopped", async () => {
+  const alloc = await node.run("hanging", { Driver: "shell", Config: { script: SILENT, hang: true } }, "pending");
+  const first = await processOf(alloc);
+  await node.agent.stop();
+  await until("the first process has ended", () => !isSame(first), 10_000);
+  await node.start();
+  await until("the task runs again", async () => Number(await node.read(alloc, "main/pid")) !== first.pid);
+  const second = await processOf(alloc);
+  await node.agent.call("/v1/job/hanging", undefined, "DELETE");
+  await node.allocation("hanging", "complete");
+  await until("the second process has ended", () => !isSame(second), 10_000);
+  expect(node.processesOf("shell")).toHaveLength(1);
+});
