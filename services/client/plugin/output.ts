@@ -1,7 +1,8 @@
 import { StringDecoder } from "node:string_decoder";
-import type { Logger, LogLevel } from "#core/base";
+import type { Logger, LogLevel, Timers } from "#core/base";
 
 const LINE_LENGTH_MAX = 16 * 1024;
+const LINES_PER_SECOND_MAX = 1_000;
 const LEVELS: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
 
 /** Returns a function that divides chunks of output into lines. A line that is too long is divided too. */
@@ -15,8 +16,25 @@ export function lineReader(receive: (line: string) => void): (chunk: Uint8Array)
   };
 }
 
-/** Writes a line of a plugin to the agent's log. Most plugins write JSON with `@level` and `@message`. */
-export function logLine(logger: Logger, line: string): void {
+/**
+ * Returns a function that writes the lines of a plugin to the agent's log. It drops those above a limit, because a
+ * plugin that logs in a loop would otherwise fill the disk, and keep the agent from sending its heartbeats.
+ */
+export function pluginLog(logger: Logger, timers: Timers): (line: string) => void {
+  let count = 0;
+  const endSecond = (): void => {
+    if (count > LINES_PER_SECOND_MAX)
+      logger.log("warn", `${count - LINES_PER_SECOND_MAX} lines were dropped, because the plugin writes too many`);
+    count = 0;
+  };
+  return (line) => {
+    if (count === 0) timers.after(1_000, endSecond);
+    if (++count <= LINES_PER_SECOND_MAX) logLine(logger, line);
+  };
+}
+
+/** Most plugins write JSON with `@level` and `@message`. */
+function logLine(logger: Logger, line: string): void {
   const { "@level": named, "@message": message, ...others } = entryIn(line);
   if (typeof message !== "string") return logger.log("info", line);
   const details = Object.entries(others).flatMap(([key, value]) =>

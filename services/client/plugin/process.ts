@@ -6,7 +6,7 @@ import { identify, type ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
 import { GRPCController, GRPCStdio } from "#plugin-protocol/control";
 import { Channel } from "./channel.ts";
-import { lineReader, logLine } from "./output.ts";
+import { lineReader, pluginLog } from "./output.ts";
 import type { PluginContext, PluginLaunch } from "./settings.ts";
 
 /** A plugin that lacks this variable assumes that a person has started it, and exits. */
@@ -45,7 +45,7 @@ export class PluginProcess {
       return this.#wasSilent ? "it was killed, because it did not answer its health checks" : reason;
     });
     // After the handshake, the plugin's own output is redirected to this stream, and blocks if nobody reads it.
-    const print = lineReader((line) => logLine(context.logger, line));
+    const print = lineReader(pluginLog(context.logger, context.timers));
     void this.channel.follow(GRPCStdio.method.streamStdio, {}, (chunk) => chunk.ok && print(chunk.value.data));
     void this.#watchHealth();
   }
@@ -108,7 +108,7 @@ function environmentOf({ ports }: PluginLaunch, { hostEnv, stateDirectory }: Plu
 /** Waits for the first line of a plugin, and returns the address in it. All other output goes to the log. */
 async function handshake(child: ChildProcess, ended: Promise<string>, context: PluginContext): Promise<Result<string>> {
   const { timers, logger, closed } = context;
-  const log = (line: string): void => logLine(logger, line);
+  const log = pluginLog(logger, timers);
   child.stderr?.on("data", lineReader(log));
   // Tasks may have inherited the pipes, which would keep the agent from exiting.
   for (const pipe of [child.stdout, child.stderr]) (pipe as { unref?(): void } | null)?.unref?.();
