@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { WebSocket } from "ws";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { type AllocRow, hasGo, until } from "#test/support";
 import { PluginNode } from "./plugin-node.ts";
@@ -60,4 +61,25 @@ withGo("a task whose start is never confirmed ends when the agent stops, and whe
   await node.allocation("hanging", "complete");
   await until("the second process has ended", () => !isSame(second), 10_000);
   expect(node.processesOf("shell")).toHaveLength(1);
+});
+
+withGo("a command with a terminal gets the sizes of the window and its input, and ends with its caller", async () => {
+  const alloc = await node.run("typing", { Driver: "shell", Config: { script: SILENT } });
+  const script = "echo $$ >command; read line; echo $line $WANTS_TERMINAL; exec sleep 600";
+  const query = new URLSearchParams({ task: "main", tty: "true", command: JSON.stringify(["sh", "-c", script]) });
+  const address = node.agent.address.replace("http", "ws");
+  const socket = new WebSocket(`${address}/v1/client/allocation/${alloc.ID}/exec?${query.toString()}`);
+  let screen = "";
+  socket.on("message", (bytes: Buffer) => {
+    const { stdout } = JSON.parse(bytes.toString()) as { stdout?: { data?: string } };
+    screen += Buffer.from(stdout?.data ?? "", "base64").toString();
+  });
+  const command = identify(Number(await node.read(alloc, "main/command")))!;
+  await until("the socket is open", () => socket.readyState === WebSocket.OPEN);
+  socket.send(JSON.stringify({ tty_size: { height: 30, width: 100 } }));
+  socket.send(JSON.stringify({ stdin: { data: btoa("typed\n") } }));
+  await until("the command has answered", () => screen.includes("typed"));
+  expect(screen).toMatch(/30 rows, 100 columns\ntyped true\n$/);
+  socket.close();
+  await until("the command has ended", () => !isSame(command));
 });

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	pb "drover.test/plugins/generated/driver"
@@ -48,9 +49,14 @@ func (d *driver) ExecTaskStreaming(stream pb.Driver_ExecTaskStreamingServer) err
 	command.Stderr = sender(func(data *pb.ExecTaskStreamingIOOperation) error {
 		return send(&pb.ExecTaskStreamingResponse{Stderr: data})
 	})
+	// There is no real terminal. The command learns that one was asked for, and each size appears in its output.
+	command.Env = append(command.Env, fmt.Sprint("WANTS_TERMINAL=", first.Setup.Tty))
 	stdin, _ := command.StdinPipe()
 	go func() {
 		for message, err := stream.Recv(); err == nil; message, err = stream.Recv() {
+			if size := message.TtySize; size != nil {
+				fmt.Fprintf(command.Stdout, "%d rows, %d columns\n", size.Height, size.Width)
+			}
 			stdin.Write(message.GetStdin().GetData())
 			if message.GetStdin().GetClose() {
 				stdin.Close()
