@@ -17,21 +17,27 @@ export type NodeStep =
 export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const { allocations, nodes } = store;
   const ignoresSystem = node.drainStrategy?.ignoreSystemJobs ?? false;
-  // CSI plugins are system jobs, and must keep running until they have unmounted the volumes of the other jobs.
+  const isLate = isOverdue(node, nowMs);
+  // After the deadline, a release that has failed no longer counts, because it may never succeed.
   const hasClaims = (slot: number): boolean =>
-    allocations.versionAt(slot).hasCsiVolumes && store.csi.claimsOf(allocations.idAt(slot)).length > 0;
+    allocations.versionAt(slot).hasCsiVolumes &&
+    store.csi.claimsOf(allocations.idAt(slot)).some(({ problem }) => !isLate || problem === "");
   // Operators switch a node off when its drain is complete, so ephemeral disks must have left it by then.
   const isBusy = (slot: number): boolean =>
-    !hasEnded(allocations.clientAt(slot)) ||
-    (!isOverdue(node, nowMs) && (isDiskMoving(store, slot) || hasClaims(slot)));
+    !hasEnded(allocations.clientAt(slot)) || (!isLate && isDiskMoving(store, slot)) || hasClaims(slot);
   const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (node.status !== "down" && isBusy(slot));
   const left = allocations
     .ofNode(nodes.slotOf(node.id))
     .filter((slot) => isLeft(slot) && !(ignoresSystem && isSystemJob(allocations.jobAt(slot))));
   if (left.length === 0) return { kind: "complete" };
+  // CSI plugins must keep running until they have unmounted the volumes of the other jobs. No new one starts here.
+  const isPlugin = (slot: number): boolean =>
+    allocations.versionAt(slot).group.tasks?.some(({ csiPluginConfig }) => csiPluginConfig) === true;
+  const needsPlugins = left.some((slot) => allocations.versionAt(slot).hasCsiVolumes && !isPlugin(slot));
   const staying = left.filter((slot) => allocations.isLiveAt(slot) && !isMigrating(store, slot));
   const isLast = left.every((slot) => isSystemJob(allocations.jobAt(slot)));
-  return { kind: isLast || isOverdue(node, nowMs) ? "move" : "wait", slots: staying };
+  if (!isLast && !isLate) return { kind: "wait", slots: staying };
+  return { kind: "move", slots: needsPlugins ? staying.filter((slot) => !isPlugin(slot)) : staying };
 }
 
 function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
+import { Drainer } from "#core/drain";
 import { persist, restore, stateHash } from "#core/fsm";
 import {
   type CSIControllerInfo,
@@ -8,6 +9,7 @@ import {
   CSIVolume,
   type Job,
   type Node,
+  TaskCSIPluginConfig,
   VolumeRequest,
 } from "#core/model";
 import { checkPlan, roomGainOf } from "#core/pipeline";
@@ -268,5 +270,52 @@ describe("claims", () => {
     expect(stateHash(restored)).toEqual(stateHash(world.book.store));
     expect(restored.csi.claims.size).toBe(1);
     expect(csiPluginSummary(restored, "disks")).toMatchObject({ nodesHealthy: 1, nodesExpected: 2 });
+  });
+});
+
+describe("drains", () => {
+  /** Drains the only node, on which the plugin runs and job `a` has claimed the volume. */
+  async function draining(type: Job["type"], deadlineNs: number): Promise<World> {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    const tasks = [sampleTask({ csiPluginConfig: empty(TaskCSIPluginConfig, { id: "disks", type: "monolith" }) })];
+    world.run(
+      sampleJob({ id: "plugin", type: "system", taskGroups: [sampleGroup({ count: 1, update: null, tasks })] }),
+    );
+    world.run({ ...jobWith("a"), type });
+    await world.claim("a");
+    const drain = { spec: { deadlineNs, ignoreSystemJobs: false }, markEligible: false, meta: null, accessorId: "" };
+    const payload = { ...drain, nodeId: sampleNode(1).id, evaluations: [], evaluatedIndex: 0 };
+    world.book.apply({ name: "nodeDrain", payload });
+    return world;
+  }
+
+  /** Lets the drain take its next step, and returns the jobs that may still run. */
+  function step(world: World): string[] {
+    const { book } = world;
+    for (const command of new Drainer(new Prng(1)).tick(book.store, book.nowMs())) book.apply(command);
+    for (const jobId of ["a", "plugin"]) book.run({ jobId });
+    return ["a", "plugin"].filter((jobId) => world.live(jobId).length > 0);
+  }
+
+  test.each([
+    ["service", -1],
+    ["system", 0],
+  ] as const)("a plugin stays until a %s job has released its volume (deadline %i)", async (type, deadlineNs) => {
+    const world = await draining(type, deadlineNs);
+    expect(step(world)).toEqual(["plugin"]);
+    world.book.report("complete", world.book.slots("a"));
+    expect(step(world)).toEqual(["plugin"]);
+    await world.settle();
+    expect(step(world)).toEqual([]);
+  });
+
+  test("a forced drain does not wait for a release that has failed", async () => {
+    const world = await draining("service", -1);
+    step(world);
+    world.book.report("complete", world.book.slots("a"));
+    world.answer = () => err("unavailable", "the plugin has crashed");
+    await world.settle();
+    expect(step(world)).toEqual([]);
   });
 });

@@ -42,6 +42,10 @@ func (p *plugin) NodeStageVolume(_ context.Context, r *csi.NodeStageVolumeReques
 	} else if _, err := os.Stat(r.StagingTargetPath); known != "" || err != nil {
 		return nil, violation("%s has a second staging path, or one that does not exist", r.VolumeId)
 	}
+	if r.VolumeCapability.GetBlock() != nil {
+		v.Staged[*nodeID] = r.StagingTargetPath
+		return &csi.NodeStageVolumeResponse{}, nil
+	}
 	if err := syscall.Mount(device, r.StagingTargetPath, r.VolumeCapability.GetMount().GetFsType(), 0, ""); err != nil {
 		return nil, err
 	}
@@ -66,8 +70,14 @@ func (p *plugin) NodePublishVolume(_ context.Context, r *csi.NodePublishVolumeRe
 	if _, err := os.Stat(filepath.Dir(r.TargetPath)); err != nil {
 		return nil, violation("the parent of the target path of %s does not exist", r.VolumeId)
 	}
-	os.Mkdir(r.TargetPath, 0o755)
-	if err := syscall.Mount(r.StagingTargetPath, r.TargetPath, "", syscall.MS_BIND, ""); err != nil {
+	source := r.StagingTargetPath
+	if r.VolumeCapability.GetBlock() != nil {
+		source = v.Devices[*nodeID]
+		os.WriteFile(r.TargetPath, nil, 0o600)
+	} else {
+		os.Mkdir(r.TargetPath, 0o755)
+	}
+	if err := syscall.Mount(source, r.TargetPath, "", syscall.MS_BIND, ""); err != nil {
 		return nil, err
 	}
 	v.Published[r.TargetPath] = *nodeID

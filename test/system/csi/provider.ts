@@ -70,6 +70,12 @@ export class Provider {
     return `${id}.hcl`;
   }
 
+  /** Makes the plugin forget its mounts, which a real one would look up in the kernel. */
+  forgetMounts(): void {
+    const path = join(this.root, "state.json");
+    writeFileSync(path, readFileSync(path, "utf8").replace(/"(Staged|Published)":\{[^}]*\}/g, '"$1":{}'));
+  }
+
   detachDevices(): void {
     for (const device of this.devices) execFileSync("losetup", ["--detach", device]);
   }
@@ -89,13 +95,13 @@ export function pluginJob(type: string, task: object): object {
 }
 
 /** Returns a job that runs a script with the volume at /data. */
-export function userJob(id: string, source: string, script: string, task: object = {}): object {
+export function userJob(id: string, source: string, script: string, task: object = {}, mode = "file-system"): object {
   const data = {
     Name: "data",
     Type: "csi",
     Source: source,
     AccessMode: "single-node-writer",
-    AttachmentMode: "file-system",
+    AttachmentMode: mode,
   };
   const group = { Volumes: { data }, Update: { MaxParallel: 0 } };
   return scriptJob(id, script, {
