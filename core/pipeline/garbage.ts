@@ -84,9 +84,11 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
     if (belongsToGone || isCollectableDeployment(store, deployment, rules, nowMs)) deploymentIds.push(deployment.id);
   }
   const nodeIds: string[] = [];
+  // A silent node may still write to its CSI volumes. Removing it would free its claims for a second writer.
+  const claimants = new Set(Array.from(store.csi.claims.values(), ({ nodeId }) => nodeId));
   for (const node of store.nodes.values()) {
     if (isStepOver(1 + (node.status === "down" ? allocations.ofNode(store.nodes.slotOf(node.id)).length : 0))) yield;
-    if (isCollectableNode(store, node, rules, nowMs, evaluationIds)) nodeIds.push(node.id);
+    if (!claimants.has(node.id) && isCollectableNode(store, node, rules, nowMs, evaluationIds)) nodeIds.push(node.id);
   }
   return { jobs, evaluationIds: [...evaluationIds], allocationIds, nodeIds, deploymentIds };
 }

@@ -12,7 +12,7 @@ import {
   TaskCSIPluginConfig,
   VolumeRequest,
 } from "#core/model";
-import { checkPlan, roomGainOf } from "#core/pipeline";
+import { checkPlan, findGarbage, roomGainOf } from "#core/pipeline";
 import { CsiAnswer, type CsiCall } from "#core/rpc";
 import { empty } from "#core/schema";
 import { csiPluginSummary } from "#core/store";
@@ -240,6 +240,26 @@ describe("claims", () => {
     expect(await world.claim("a")).toContain(`drover volume detach 'db' ${nodeId.slice(0, 8)}`);
     expect(await world.csi.claims.detach("default", "db", nodeId)).toMatchObject({ ok: true });
     expect(await world.claim("a")).toBe("");
+  });
+
+  test("garbage collection keeps a lost node that may still write to a volume", async () => {
+    const world = new World(pluginNode(1, { attaches: false }), pluginNode(2, { attaches: false }));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    const { store } = world.book;
+    const allocationIds = world.live("a").map((slot) => store.allocations.idAt(slot));
+    const nodeId = world.lose("a");
+    const nothingElse = { evaluationIds: null, jobs: null, nodeIds: null, deploymentIds: null };
+    world.book.apply({ name: "reap", payload: { ...nothingElse, allocationIds } });
+    const collectable = (): readonly string[] => {
+      const rules = { evaluationAgeMs: 0, batchEvaluationAgeMs: 0, jobAgeMs: 0, nodeAgeMs: 0, deploymentAgeMs: 0 };
+      const search = findGarbage(store, rules, Number.MAX_SAFE_INTEGER);
+      for (let step = search.next(); ; step = search.next()) if (step.done) return step.value.nodeIds;
+    };
+    expect(collectable()).toEqual([]);
+    await world.csi.claims.detach("default", "db", nodeId);
+    expect(collectable()).toEqual([nodeId]);
   });
 
   test("a node cannot claim for the allocation of another, and a volume in use cannot be removed or detached", async () => {
