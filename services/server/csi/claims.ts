@@ -184,7 +184,8 @@ export class CsiClaims {
   async #unmount(claim: CsiClaim, volume: CSIVolume): Promise<Result<boolean>> {
     const { store, isConnected, askNode } = this.#ports;
     const { nodes, allocations } = store();
-    const isLost = (nodes.get(claim.nodeId)?.status ?? "down") === "down";
+    // A node stays disconnected while any job waits for it, which says nothing about the allocation of this claim.
+    const isLost = ["down", "disconnected"].includes(nodes.get(claim.nodeId)?.status ?? "down");
     const hint = `${detachCommand(claim)} frees the claim without the node`;
     if (isLost) return ok(false);
     if (!isConnected(claim.nodeId)) return err("no_path", "its node is not connected", { hint });

@@ -141,12 +141,12 @@ class World {
     return grant.ok ? grant.value.waitingFor : grant.failure.message;
   }
 
-  /** Marks the node of a job as down, and replaces its allocation. Returns the id of the node. */
-  lose(jobId: string): string {
+  /** Marks the node of a job as silent, and replaces its allocation. Returns the id of the node. */
+  lose(jobId: string, status: "down" | "disconnected" = "down"): string {
     const nodeId = this.nodeOf(this.live(jobId)[0] ?? -1);
     this.book.apply({
       name: "nodeStatusUpdate",
-      payload: { nodeId, status: "down", event: null, evaluations: null, evaluatedIndex: 0 },
+      payload: { nodeId, status, event: null, evaluations: null, evaluatedIndex: 0 },
     });
     this.book.run({ jobId });
     return nodeId;
@@ -260,6 +260,17 @@ describe("claims", () => {
     expect(collectable()).toEqual([]);
     await world.csi.claims.detach("default", "db", nodeId);
     expect(collectable()).toEqual([nodeId]);
+  });
+
+  test("the volume of a lost allocation moves although another job still waits for its node", async () => {
+    const world = new World(pluginNode(1), pluginNode(2));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    world.lose("a", "disconnected");
+    await world.settle();
+    expect(await world.claim("a")).toBe("");
+    expect(world.calls.map((call) => call.split(" ")[0])).toEqual(["attach", "detach", "attach"]);
   });
 
   test("a node cannot claim for the allocation of another, and a volume in use cannot be removed or detached", async () => {
