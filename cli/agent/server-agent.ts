@@ -246,5 +246,8 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.backupSchedule?.lead(false);
   await parts.audit?.close();
   parts.wrapping.close();
-  if (options.isDev && options.dataDir === "") rmSync(directory.root, { recursive: true, force: true });
+  if (!options.isDev || options.dataDir !== "") return;
+  // A CSI volume is still mounted if its plugin has ended first. Removing the folder must never reach its data.
+  if (parts.client && !(await (await import("#client/csi")).unmountBelow(directory.root)).ok) return;
+  rmSync(directory.root, { recursive: true, force: true });
 }

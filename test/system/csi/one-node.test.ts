@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -59,6 +60,24 @@ describe.skipIf(!canRun)("a plugin on one node", { timeout: 400_000 }, () => {
     await agent.kill();
     killStrays(folder);
     await provider.remove();
+  });
+
+  test("an agent with -dev keeps the data of a volume that no plugin can unmount", async () => {
+    agent = await AgentProcess.start(["-dev"], folder, undefined, "node", ["env", `TMPDIR=${folder}`]);
+    await createVolume();
+    await agent.call("/v1/jobs", userJob("user", "db", writer()));
+    await prints("user", "seen run");
+    await agent.call("/v1/job/plugin-monolith", undefined, "DELETE");
+    await until("the plugin has stopped", async () =>
+      JSON.stringify(await agent.call("/v1/plugins?type=csi")).includes('"NodesHealthy":0'),
+    );
+    agent.signal("SIGINT");
+    await until("the agent has exited", () => !agent.isAlive);
+    const { mounts } = provider;
+    await unmountBelow(folder);
+    const words = ["-R", "cat /log", join(provider.root, "vol-db")];
+    expect(execFileSync("/usr/sbin/debugfs", words, { encoding: "utf8", stdio: "pipe" })).toBe("run\n");
+    expect(mounts).toEqual([]);
   });
 
   test("a block device is published, and a volume is mounted after a reboot and released by a forced drain", async () => {
