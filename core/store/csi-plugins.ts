@@ -30,6 +30,9 @@ export class CsiPlugins {
   }
 
   followNode(before: Node | undefined, after: Node | undefined): void {
+    // Every change to a plugin wakes all who watch volumes, and most changes to a node concern no plugin.
+    const parts = ["status", "csiNodePlugins", "csiControllerPlugins"] as const;
+    if (parts.every((part) => before?.[part] === after?.[part])) return;
     const nodeId = (after ?? before)?.id ?? "";
     for (const [role, id] of instancesOn(before))
       this.#change(id, ({ [role]: { all, healthy } }) => [all, healthy].forEach((rows) => rows.delete(nodeId)));

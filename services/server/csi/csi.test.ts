@@ -350,3 +350,13 @@ describe("drains", () => {
     expect(step(world)).toEqual([]);
   });
 });
+
+test("a change to a node wakes the readers of plugins and volumes only if it concerns a plugin", () => {
+  const { book } = new World(pluginNode(1));
+  const common = { nodeId: sampleNode(1).id, evaluations: [], evaluatedIndex: 0 };
+  const before = book.store.tableIndex("csi_plugins");
+  book.apply({ name: "nodeEligibility", payload: { ...common, eligibility: "ineligible" } });
+  expect(book.store.tableIndex("csi_plugins")).toBe(before);
+  book.apply({ name: "nodeStatusUpdate", payload: { ...common, status: "disconnected", event: null } });
+  expect(book.store.tableIndex("csi_plugins")).toBeGreaterThan(before);
+});
