@@ -3,6 +3,7 @@ import { ownMember, shortId } from "#core/base";
 import {
   areRivalClaims,
   type CsiClaim,
+  type CSIInfo,
   type CSITopology,
   type Node,
   type StoredCsiVolume,
@@ -82,14 +83,16 @@ export function fullCsiPlugin(
   node: number,
   { volumes = [] }: Usage,
 ): string | undefined {
+  const plugins = store.nodes.at(node)?.csiNodePlugins ?? {};
+  const used = changes.csiVolumesOn(node);
+  // Most nodes are far from every limit, which saves looking up the plugin of each volume.
+  const isNear = ({ nodeInfo }: CSIInfo): boolean => (nodeInfo?.maxVolumes || Infinity) < used.size + volumes.length;
+  if (!Object.values(plugins).some(isNear)) return undefined;
   const wanted = volumes.flatMap(({ name, csi }) => (csi ? [rowKey(csi.namespace, name)] : []));
   const pluginOf = (key: string): string => store.csi.volumes.get(key)?.pluginId ?? "";
   return wanted.map(pluginOf).find((pluginId) => {
-    const limit = ownMember(store.nodes.at(node)?.csiNodePlugins ?? {}, pluginId)?.nodeInfo?.maxVolumes ?? 0;
+    const limit = ownMember(plugins, pluginId)?.nodeInfo?.maxVolumes ?? 0;
     if (limit <= 0) return false;
-    return (
-      [...new Set([...changes.csiVolumesOn(node).keys(), ...wanted])].filter((key) => pluginOf(key) === pluginId)
-        .length > limit
-    );
+    return [...new Set([...used.keys(), ...wanted])].filter((key) => pluginOf(key) === pluginId).length > limit;
   });
 }

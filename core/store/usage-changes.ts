@@ -113,7 +113,16 @@ export class UsageChanges {
    * Returns a volume of `usage` that conflicts with another allocation, because one of them must be the only writer.
    */
   busyVolume(slot: number, { volumes }: Usage): VolumeUse | undefined {
-    return volumes?.find((use) => rivalUses(use).some((rival) => this.#volumeUsers(slot, rival) > 0));
+    return volumes?.find((use) => {
+      // A CSI volume has up to ten kinds of rivals, and this runs for every instance on every node.
+      if (use.csi && this.#csiUsers(use) === 0) return false;
+      return rivalUses(use).some((rival) => this.#volumeUsers(slot, rival) > 0);
+    });
+  }
+
+  #csiUsers(use: VolumeUse): number {
+    const before = this.#beneath ? this.#beneath.#csiUsers(use) : this.nodes.volumeUses.total(use);
+    return before + (this.#volumeUses?.total(use) ?? 0);
   }
 
   /** Returns the number of uses of each CSI volume on the node, by the key of the volume's row. */

@@ -10,6 +10,7 @@ export class VolumeCounts {
     for (const use of uses) {
       addTo(this.#counts, keyOf(node, use), sign);
       if (!use.csi) continue;
+      addTo(this.#counts, totalKeyOf(use), sign);
       const ofNode = this.#csiOfNode.get(node) ?? new Map<string, number>();
       this.#csiOfNode.set(node, ofNode);
       addTo(ofNode, rowKey(use.csi.namespace, use.name), sign);
@@ -19,6 +20,11 @@ export class VolumeCounts {
   /** Returns the number of such uses on the node or, for a CSI volume, in the whole region. */
   get(node: number, use: VolumeUse): number {
     return this.#counts.get(keyOf(node, use)) ?? 0;
+  }
+
+  /** Returns the number of all uses of the same CSI volume. */
+  total(use: VolumeUse): number {
+    return this.#counts.get(totalKeyOf(use)) ?? 0;
   }
 
   /** Returns the number of uses of each CSI volume on a node, by the key of the volume's row. */
@@ -35,4 +41,8 @@ export function addTo(counts: Map<string, number>, key: string, change: number):
 
 function keyOf(node: number, { name, access, csi }: VolumeUse): string {
   return csi ? `csi ${csi.namespace} ${csi.accessMode} ${access} ${name}` : `${node} ${access} ${name}`;
+}
+
+function totalKeyOf({ name, csi }: VolumeUse): string {
+  return `all ${csi?.namespace} ${name}`;
 }
