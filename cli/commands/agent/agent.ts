@@ -11,7 +11,7 @@ export const command: Command = {
   path: ["agent"],
   summary: "Runs an agent",
   usage: "[options]",
-  help: "Runs a server, a client, or both, until the agent gets a signal. With -dev, the state is in a temporary folder.\nWithout -dev, the tasks keep running when the agent exits. `agent stop-tasks` stops them.",
+  help: "Runs a server, a client, or both, until the agent gets a signal. With -dev, the state is in a temporary folder.\nIf -dev is given a data directory, the state of the server stays there, and the files of the tasks do not.\nWithout -dev, the tasks keep running when the agent exits. `agent stop-tasks` stops them.",
   usesApi: false,
   handlesSignals: true,
   flags: [
@@ -36,7 +36,7 @@ export const command: Command = {
     {
       name: "dev",
       type: "bool",
-      help: "Runs a server and a client on the loopback address. Everything is removed at the end.",
+      help: "Runs a server and a client on the loopback address. Tasks and their files are removed at the end.",
     },
     { name: "encrypt", type: "text", value: "key", help: "The gossip key that the servers of the region share." },
     { name: "http-port", type: "int", value: "port", help: "The port of the HTTP API. Default 4646." },
