@@ -7,6 +7,7 @@ import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, 
 import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import { sleep } from "#client/waiting";
+import { desiredStateKey } from "./desired-state.ts";
 import type { RegionMemory } from "./region-memory.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
@@ -482,24 +483,4 @@ function withListedEnd(report: AllocReport): AllocReport {
 
 function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
   return job?.taskGroups?.find(({ name }) => name === taskGroup);
-}
-
-/**
- * Returns a key that changes only if the servers want something different from the node. They also resend an allocation
- * when only their own bookkeeping has changed, or when this node has reported something. A final client status counts
- * as a change, so that the stored allocation shows that the servers know of its end.
- */
-function desiredStateKey({ job, deploymentStatus, clientStatus, ...rest }: Allocation): string {
-  const notes = { clientDescription: "", taskStates: null, networkStatus: null };
-  const decisions = { desiredDescription: "", nextAllocation: "", allocStates: null };
-  const indexes = { modifyIndex: 0, allocModifyIndex: 0, modifyTimeMs: 0 };
-  const health = [deploymentStatus?.healthy, deploymentStatus?.canary];
-  const end = hasEnded(clientStatus) ? clientStatus : "";
-  return JSON.stringify([
-    { ...rest, ...notes, ...decisions, ...indexes },
-    job?.version,
-    job?.jobModifyIndex,
-    health,
-    end,
-  ]);
 }
