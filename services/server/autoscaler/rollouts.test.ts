@@ -42,7 +42,7 @@ async function scaledIn(name: string) {
     status: () => autoscaler.statusOf(store, [...store.scalingPolicies.values()][0]!),
     deployments: () => regions.map((each) => world.region(each).store.rollouts.deploymentOf("default", "web")?.status),
     /** Submits the next version, and returns when the region has promised to take part in its rollout. */
-    async claim(next: JobShape): Promise<void> {
+    claim: async (next: JobShape): Promise<void> => {
       world.run("eu", next);
       for (let left = 500; left > 0 && !store.rollouts.get("default", "web")?.claims?.length; left--)
         await world.time.pass(1);

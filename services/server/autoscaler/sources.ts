@@ -19,7 +19,7 @@ interface Allotment {
 /** The usage of one allocation. The processor's values are missing until two readings can be compared. */
 type Usage = Readonly<Record<UsageQuery["metric"], number | undefined>>;
 
-/** What the measurements of one policy keep from one evaluation to the next. */
+/** Holds what the measurements of one policy keep from one evaluation to the next. */
 export class Observer {
   /** The allocations that were running at the previous evaluation. */
   allocIds: readonly string[] = [];

@@ -176,7 +176,7 @@ async function loseWhileAway(...others: Task[]): Promise<{ readonly allocation: 
 
 /** Starts an agent that learns of the fate of its tasks only after the servers have sent their list. */
 async function openWithLateRecovery({ id }: Allocation): Promise<void> {
-  const { attach } = SupervisorLink.prototype;
+  const attach = Reflect.get(SupervisorLink.prototype, "attach");
   const spy = vi.spyOn(SupervisorLink.prototype, "attach");
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(async function (this: SupervisorLink, ...parameters) {
