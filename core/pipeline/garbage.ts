@@ -134,12 +134,20 @@ function stepCounter(): (rows: number) => boolean {
   };
 }
 
+/**
+ * Whether a dead job is still wanted. A service never finishes: it is dead because it was scaled to zero or because its
+ * allocations have failed, and somebody may scale or revert it. A batch job at zero waits for its autoscaler.
+ */
+function mayRunAgain({ namespaces }: Store, job: Job): boolean {
+  if (job.stop || job.parentId !== "") return false;
+  if (job.namespace !== "default" && !namespaces.get(job.namespace)) return false;
+  return job.type === "service" || (job.taskGroups ?? []).some(({ count, scaling }) => count === 0 && scaling?.enabled);
+}
+
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {
   if (job.status !== "dead" || job.submitTimeMs > nowMs - rules.jobAgeMs) return false;
   if (isParent(job) && !job.stop) return false;
-  // A job that was scaled to zero is dead, but an autoscaler will start it again when there is work.
-  const isAtZero = job.taskGroups?.some(({ count, scaling }) => count === 0 && scaling?.enabled);
-  if (isAtZero && !job.stop && job.parentId === "") return false;
+  if (mayRunAgain(store, job)) return false;
   const counts = store.allocations.countsOf(job.namespace, job.id);
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;

@@ -243,7 +243,7 @@ describe("garbage", () => {
   test("consists of rows that are finished and old enough", () => {
     const store = new Store();
     store.begin(1);
-    store.putJob(sampleJob({ status: "dead", submitTimeMs: 1000 }));
+    store.putJob(sampleJob({ status: "dead", stop: true, submitTimeMs: 1000 }));
     store.putEvaluation(sampleEvaluation({ status: "complete", modifyTimeMs: 1000 }));
     store.putNode(sampleNode(1, { status: "down", statusUpdatedAt: 1 }));
     expect(garbageAt(store, 1200)).toMatchObject({ jobs: [], evaluationIds: [], nodeIds: [] });

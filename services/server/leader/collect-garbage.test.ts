@@ -3,7 +3,7 @@ import { err, ok, type Result } from "#core/base";
 import type { Command } from "#core/fsm";
 import type { Evaluation } from "#core/model";
 import { ManualTime } from "#test/clients";
-import { type RegionBook, regionBook, sampleEvaluation, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
 import { collectGarbage } from "./collect-garbage.ts";
 
 const HOUR_MS = 3_600_000;
@@ -89,4 +89,29 @@ test("a node that is down and its allocations are collected, even if their sysba
   expect([book.store.nodes.size, book.slots().length]).toEqual([0, 1]);
   await collect(book);
   expect([book.store.jobs.size, book.slots()]).toEqual([1, []]);
+});
+
+test("a service that was scaled to zero is kept, although its allocations are collected", async () => {
+  const book = regionBook([sampleNode(1)], [sampleJob()]);
+  evaluate(book, {});
+  book.register(sampleJob({ taskGroups: [sampleGroup({ count: 0 })] }));
+  evaluate(book, { id: sampleNode(9).id });
+  book.report("complete", book.slots());
+  await collect(book);
+  expect([book.store.job("default", "web")?.status, book.slots()]).toEqual(["dead", []]);
+});
+
+test("a service whose allocations have failed for good is kept", async () => {
+  const book = regionBook([sampleNode(1)], [sampleJob()]);
+  evaluate(book, {});
+  book.report("failed", book.slots());
+  await collect(book);
+  expect(book.store.job("default", "web")?.status).toBe("dead");
+});
+
+test("a dead service is collected once its namespace has been deleted", async () => {
+  const book = regionBook([sampleNode(1)], []);
+  book.store.putJob(sampleJob({ namespace: "deleted", status: "dead" }));
+  await collect(book);
+  expect(book.store.jobs.size).toBe(0);
 });
