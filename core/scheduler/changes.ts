@@ -56,7 +56,17 @@ function visibleTask(job: Job, group: TaskGroup, task: Task): unknown {
     ...Object.fromEntries(visibleFields.map((field) => [field, task[field]])),
     meta: { ...job.meta, ...group.meta, ...task.meta },
     logsDisabled: task.logConfig?.disabled ?? false,
+    role: roleOf(task),
   };
+}
+
+/**
+ * Returns the hook of a task that runs once, or `lasting` for a main task or a sidecar. An allocation cannot follow a
+ * change of this role. For example, a running task that became a poststop task would never be stopped.
+ */
+function roleOf({ lifecycle }: Task): string {
+  if (lifecycle?.hook === "poststop") return "poststop";
+  return !lifecycle?.hook || lifecycle.sidecar ? "lasting" : lifecycle.hook;
 }
 
 function same(left: unknown, right: unknown): boolean {

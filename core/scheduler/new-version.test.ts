@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type Constraint, type Job, Resources } from "#core/model";
+import { type Constraint, type Job, Resources, type Task } from "#core/model";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
@@ -154,5 +154,24 @@ describe("an old allocation with a distinct property whose replacement finds no 
     const book = running(web(2, { constraints: [apart] }));
     book.addNodes(sampleNode(2, { datacenter }));
     expect(nodesAfterUpdate(book, "nowhere")).toEqual(["node-1", "node-2"]);
+  });
+});
+
+describe("a version that changes the lifecycle of a task", () => {
+  function withHelper(lifecycle: Task["lifecycle"]): Job {
+    const tasks = [sampleTask(), sampleTask({ name: "helper", lifecycle })];
+    return sampleJob({ taskGroups: [sampleGroup({ tasks })] });
+  }
+
+  test.each([
+    [{ hook: "prestart", sidecar: false }, { hook: "prestart", sidecar: true }, "destructiveUpdate"],
+    [null, { hook: "poststop", sidecar: false }, "destructiveUpdate"],
+    [{ hook: "poststart", sidecar: false }, null, "destructiveUpdate"],
+    [null, { hook: "prestart", sidecar: true }, "inPlaceUpdate"],
+  ])("from %j to %j counts as %s", (before, after, kind) => {
+    const book = regionBook([sampleNode(1)], [withHelper(before)]);
+    book.run();
+    book.register(withHelper(after));
+    expect(book.run().annotations.desiredTgUpdates?.["web"]).toMatchObject({ [kind]: 1 });
   });
 });
