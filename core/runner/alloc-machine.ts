@@ -257,13 +257,14 @@ export class AllocMachine {
   }
 
   /**
-   * When the main tasks have ended, stops the sidecars and the poststart hooks that have not begun, because they are no
-   * longer needed.
+   * When the main tasks have ended, stops the sidecars and the tasks that have not begun, because they are no longer
+   * needed. A poststart hook that is due still runs, because a short main task can start and exit in the same turn.
    */
   #followMains(nowMs: number): boolean {
     if (!this.#mains().every((task) => task.isDead)) return false;
+    const isOwed = (task: TaskMachine): boolean => !this.#isStopping && this.#isDue(task);
     const leftOver = this.#live().filter(
-      (task) => task.spec.sidecar || task.phase === "waiting" || task.phase === "paused",
+      (task) => task.spec.sidecar || task.phase === "paused" || (task.phase === "waiting" && !isOwed(task)),
     );
     return this.#killAll(leftOver, this.#isStopping ? undefined : events.mainDead(), nowMs);
   }
