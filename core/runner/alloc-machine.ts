@@ -240,6 +240,13 @@ export class AllocMachine {
   /** Kills the leader first, then the other tasks, then the sidecars that served them. */
   #stopTasks(nowMs: number): boolean {
     if (!this.#isStopping || !this.#mayKill || this.#isDraining) return false;
+    // An allocation that has not begun has nothing to clean up. Its poststop tasks would run beside its predecessor.
+    if (this.#beganAtMs === 0)
+      return this.#killAll(
+        [...this.tasks].filter((task) => !task.isDead),
+        undefined,
+        nowMs,
+      );
     const leader = this.#live().filter((task) => task.spec.leader);
     const others = this.#live().filter((task) => !task.spec.sidecar);
     const next = [leader, others, this.#live()].find((group) => group.length > 0) ?? [];

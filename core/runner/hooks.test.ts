@@ -20,3 +20,17 @@ test("a poststart task runs even if the exit of the main task is reported before
   machine.step("main", { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } }, NOW_MS);
   expect([machine.task("main")?.phase, machine.task("hook")?.phase]).toEqual(["dead", "preparing"]);
 });
+
+test("an allocation that is stopped before it has begun runs no poststop task", () => {
+  const machine = machineWith("poststop");
+  const effects = machine.stop(false, NOW_MS);
+  expect([machine.isDone, effects.filter(({ kind }) => kind === "task")]).toEqual([true, []]);
+});
+
+test("an allocation that is stopped while its main task is prepared runs its poststop task", () => {
+  const machine = machineWith("poststop");
+  machine.begin(NOW_MS);
+  machine.stop(false, NOW_MS);
+  machine.step("main", { kind: "prepared" }, NOW_MS);
+  expect(machine.task("hook")?.phase).toBe("preparing");
+});
