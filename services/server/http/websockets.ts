@@ -38,7 +38,14 @@ export class WebSockets {
 
   async accept(request: IncomingMessage, { serve }: Upgrade): Promise<void> {
     const { WebSocketServer } = await import("ws");
-    const server = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MESSAGE_BYTES_MAX });
+    const server = new WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      maxPayload: MESSAGE_BYTES_MAX,
+      // Handle one message in each turn of the event loop. A caller could otherwise stall the server for seconds,
+      // because one turn reads tens of thousands of short messages.
+      allowSynchronousEvents: false,
+    });
     server.handleUpgrade(request, request.socket, Buffer.alloc(0), serve);
   }
 
