@@ -19,6 +19,8 @@ import { hasEffect } from "./forward.ts";
 const SILENT_PINGS_MAX = 3;
 /** A caller is cut off if it keeps sending requests while this much waits to be sent to it. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
+/** Short messages have a limit of their own, because each takes much more memory than its bytes. */
+const UNSENT_MESSAGES_MAX = 4096;
 const ID_MAX = 2 ** (8 * CHANNEL_ID_BYTES) - 1;
 
 const MALFORMED = failure("bad_request", "a message needs an unused id, a method, a path and a token", {
@@ -48,6 +50,7 @@ export class Channel {
   readonly #ports: ChannelPorts;
   readonly #open = new Map<number, AbortController>();
   #silentPings = 0;
+  #unsentMessages = 0;
   #nextPing: TimerHandle | undefined;
 
   constructor(socket: WebSocket, ports: ChannelPorts) {
@@ -66,7 +69,8 @@ export class Channel {
 
   #received(text: string): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
-    if (this.#socket.bufferedAmount > UNSENT_BYTES_MAX) return this.#socket.terminate();
+    if (this.#socket.bufferedAmount > UNSENT_BYTES_MAX || this.#unsentMessages > UNSENT_MESSAGES_MAX)
+      return this.#socket.terminate();
     const parsed = parseJson(text);
     const message = ((parsed.ok && parsed.value) || {}) as Partial<ChannelRequest>;
     if (isId(message.id) && message.path === undefined) return this.#cancel(message.id);
@@ -122,7 +126,8 @@ export class Channel {
   }
 
   #tell(message: ChannelMessage): void {
-    this.#socket.send(JSON.stringify(message));
+    this.#unsentMessages++;
+    this.#socket.send(JSON.stringify(message), () => this.#unsentMessages--);
   }
 
   #ping(): void {
