@@ -64,6 +64,10 @@ test("a task cannot avoid the token check by hiding that a request came through 
   expect(await region.server.call("/v1/namespaces")).toHaveLength(1);
 });
 
+test("a task cannot open a channel, whose requests would not count against the limit of its job", async () => {
+  expect(await asTask("GET /v1/agent/channel")).toMatch(/^HTTP\/1.1 403[^]*does not offer the channel/);
+});
+
 test("the command line uses a socket whose path is longer than the kernel allows", async () => {
   expect(address.length).toBeGreaterThan(150);
   await until("the server knows that the task runs", async () =>

@@ -13,7 +13,7 @@ test.each([
   const send = (_data: unknown, done?: () => void): void => void (reads && done?.());
   const socket = Object.assign(new EventEmitter(), { OPEN: 1, readyState: 1, ping: () => undefined, send, terminate });
   const timers = { after: () => ({ cancel: () => undefined }) } as unknown as Timers;
-  new Channel(socket as unknown as WebSocket, { connect: () => new PassThrough(), headers: {}, timers }).serve();
+  new Channel(socket as unknown as WebSocket, { connect: () => new PassThrough(), timers }).serve();
   const refused = Buffer.from(JSON.stringify({ id: 1, method: "DELETE", path: "/v1/job/web", token: "" }));
   for (let sent = 0; sent < 3000; sent++) socket.emit("message", refused);
   expect(terminate.mock.calls.length > 0).toBe(!reads);

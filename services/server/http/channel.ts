@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:http";
+import { type IncomingMessage, request } from "node:http";
 import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import {
@@ -36,8 +36,6 @@ const CROWDED = failure("too_many", `this channel has ${CHANNEL_REQUESTS_MAX} op
 export interface ChannelPorts {
   /** Connects to the HTTP server of this agent, from the address of the caller. */
   readonly connect: () => Duplex;
-  /** The headers that every request inherits from the one that opened the channel. */
-  readonly headers: OutgoingHttpHeaders;
   readonly timers: Timers;
 }
 
@@ -98,7 +96,6 @@ export class Channel {
   async #exchange(sent: ChannelRequest, connection: Duplex, signal: AbortSignal): Promise<void> {
     const { id, method, path, token, body = "" } = sent;
     const headers = {
-      ...this.#ports.headers,
       host: "localhost",
       connection: "close",
       "accept-encoding": "gzip",

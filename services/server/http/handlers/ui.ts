@@ -1,19 +1,21 @@
 import { Readable } from "node:stream";
-import { ok, type Result } from "#core/base";
+import { failure, ok, type Result } from "#core/base";
 import { Attention, type ExpiringSecret } from "#core/model";
 import { type Store, type TableName, watchKey } from "#core/store";
 import { findAttention, type Viewer } from "#core/why";
 import { encodeJson } from "#core/wire";
-import { TASK_HEADER } from "../access/authenticator.ts";
 import { Channel } from "../channel.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer } from "../read.ts";
-import { text } from "../reply.ts";
+import { failed, text } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { redirect } from "./agent.ts";
 import type { Handler, Handlers, SocketHandler } from "./handler.ts";
 
 const SLICE_MS = 3;
+const NOT_FOR_TASKS = failure("denied", "the Task API does not offer the channel", {
+  hint: "send ordinary HTTP requests",
+});
 
 /** Covers all namespaces that the caller may read, whichever one the request names. */
 const attention: Handler = (request, ports) => {
@@ -59,8 +61,10 @@ function expiringCertificate({ caller }: ApiRequest, { agent }: HttpPorts): Expi
 }
 
 const channel: SocketHandler = ({ address, isFromTask }, { connectToSelf, timers }) => {
-  const headers = isFromTask ? { [TASK_HEADER]: "true" } : {};
-  const ports = { connect: () => connectToSelf(address), headers, timers };
+  // A node limits the open requests of each job, but cannot see those inside a channel. One job could therefore use up
+  // the share of all tasks on its node.
+  if (isFromTask) return failed(NOT_FOR_TASKS);
+  const ports = { connect: () => connectToSelf(address), timers };
   return { kind: "upgrade", serve: (socket) => new Channel(socket, ports).serve() };
 };
 
