@@ -82,7 +82,8 @@ export class Story {
     await dialog.getByText("This starts 1 allocation").waitFor();
     await this.#hands.activate(dialog.getByRole("button", { name: "Copy" }));
     await dialog.getByText("Copied").waitFor();
-    const command = `drover job scale -address=${this.#region.agent.address} ${this.#name} web 2`;
+    const place = `-address=${this.#region.agent.address} -region=${this.#region.name} -namespace=default`;
+    const command = `drover job scale ${place} ${this.#name} web 2`;
     expect(await this.#page.evaluate("navigator.clipboard.readText()")).toBe(command);
     await this.#inspect("scale");
     await this.#confirm("Scale");

@@ -116,7 +116,7 @@ function Folder({ allocation: { id }, path, revision }: Props) {
 }
 
 function File({ allocation: { id, namespace }, path, revision, file }: Props & { readonly file: AllocFileInfo }) {
-  const [{ session }, region] = [useApp(), useRegion()];
+  const [{ session, homeRegion }, region] = [useApp(), useRegion()];
   const [[content, setContent], [failure, setFailure]] = [
     useState<Result<readonly Line[] | undefined>>(),
     useState<Failure>(),
@@ -158,7 +158,7 @@ function File({ allocation: { id, namespace }, path, revision, file }: Props & {
             <Empty icon="file" title="This file is not text." />
           ))}
       </Panel>
-      <Copyable label="the command" text={commandLine(["alloc fs", [], id, path], { region, namespace })} />
+      <Copyable label="the command" text={commandLine(["alloc fs", [], id, path], { region, namespace }, homeRegion)} />
     </>
   );
 }

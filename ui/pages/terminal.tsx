@@ -38,7 +38,7 @@ const INVITATION = (
 
 /** A link never starts a command, so the terminal opens only when the user asks for it. */
 export function TerminalPanel({ allocation: { id, namespace, taskStates } }: { readonly allocation: Allocation }) {
-  const [{ session }, region, [named, setTask]] = [useApp(), useRegion(), useParameter("task")];
+  const [{ session, homeRegion }, region, [named, setTask]] = [useApp(), useRegion(), useParameter("task")];
   const [[program, setProgram], [isForScreenReader, setForScreenReader]] = [useState("/bin/sh"), useState(false)];
   const [[visit, setVisit], [reason, setReason], frame] = [
     useState<Visit>(),
@@ -99,7 +99,7 @@ export function TerminalPanel({ allocation: { id, namespace, taskStates } }: { r
       {task && (
         <Copyable
           label="the command"
-          text={commandLine(["alloc exec", [`-task=${task}`], id, ...command], { region, namespace })}
+          text={commandLine(["alloc exec", [`-task=${task}`], id, ...command], { region, namespace }, homeRegion)}
         />
       )}
     </>

@@ -71,7 +71,7 @@ export function ActionDialog({ action }: { readonly action: Action }) {
         </p>
         <div class="stack tight">
           <span class="muted small">The same on the command line</span>
-          <Copyable label="the command" text={commandLine(action.command(values), action)} />
+          <Copyable label="the command" text={commandLine(action.command(values), action, app.homeRegion)} />
         </div>
         <FailureNotice failure={failure} />
         <div class="row">

@@ -55,12 +55,19 @@ export interface CommandPlace {
   readonly namespace?: string | undefined;
 }
 
-/** Returns a command that does the same when it is pasted into a shell on the user's machine. */
-export function commandLine([name, options, ...args]: Command, { region, namespace = "" }: CommandPlace): string {
+/**
+ * Returns a command that does the same when it is pasted into a shell on the user's machine. It names even the default
+ * address, region and namespace, because the variables of that shell may select others.
+ */
+export function commandLine(
+  [name, options, ...args]: Command,
+  { region, namespace = "" }: CommandPlace,
+  homeRegion: string,
+): string {
   const place = [
-    !/^http:\/\/(?:127\.0\.0\.1|localhost):4646$/.test(location.origin) && `-address=${location.origin}`,
-    region && `-region=${region}`,
-    !["", "default", "*"].includes(namespace) && `-namespace=${namespace}`,
+    `-address=${location.origin}`,
+    `-region=${region || homeRegion}`,
+    !["", "*"].includes(namespace) && `-namespace=${namespace}`,
   ];
   const words = [...place, ...options, args[0]?.startsWith("-") && "--"].filter((word): word is string =>
     Boolean(word),

@@ -1,0 +1,30 @@
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { component, GovernedServer, scriptJob } from "#test/support";
+import type { Browser, Page } from "#test/tools";
+import { launchChromium, shows, Visitor } from "./browser.ts";
+
+describe.skipIf(!component("chromium"))("a session of the web UI", () => {
+  const server = new GovernedServer();
+  let browser: Browser;
+  let visitor: Visitor;
+
+  beforeAll(async () => {
+    [browser] = await Promise.all([launchChromium(), server.start()]);
+    await server.put("/v1/jobs", scriptJob("web", "true"));
+  });
+  afterAll(() => Promise.all([browser?.close(), server.remove()]));
+  afterEach(() => visitor.context.close());
+
+  async function open(path: string, token = server.secret): Promise<Page> {
+    visitor = await Visitor.of(browser, server.agent.address, token);
+    return visitor.open(path);
+  }
+
+  test("offers commands that do not depend on the variables of the user's shell", async () => {
+    const page = await open("/ui/jobs/web@default");
+    await page.getByRole("button", { name: "Stop", exact: true }).click();
+    expect(await page.getByRole("dialog").locator(".copyable code").innerText()).toBe(
+      `drover job stop -address=${server.agent.address} -region=global -namespace=default web`,
+    );
+  });
+});
