@@ -27,4 +27,16 @@ describe.skipIf(!component("chromium"))("a session of the web UI", () => {
       `drover job stop -address=${server.agent.address} -region=global -namespace=default web`,
     );
   });
+
+  test("hides the secret of a new token when the user signs out in another tab", async () => {
+    await server.tokenWith("guest", 'node { policy = "read" }');
+    const page = await open("/ui/tokens");
+    await page.getByRole("button", { name: "Create" }).click();
+    for (const field of ["Name", "Policies"]) await page.getByRole("dialog").getByLabel(field).first().fill("guest");
+    await page.keyboard.press("Enter");
+    await shows(page, "This is the secret of the new token.");
+    await (await visitor.open("/ui/settings/tokens")).getByRole("button", { name: "Sign out" }).click();
+    await shows(page, "Sign in to see this.");
+    await page.getByText("This is the secret of the new token.").waitFor({ state: "detached" });
+  });
 });

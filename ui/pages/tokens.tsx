@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { type Failure, type Result, shortId } from "#core/base";
 import { AclTokenStub, AuthMethodStub } from "#core/model";
 import { Copyable, Field } from "../design/controls.tsx";
@@ -32,6 +32,8 @@ export function TokensPage() {
   const [{ session }, region, [secret, setSecret]] = [useApp(), useRegion(), useState("")];
   const { kind, token: own } = session.identity.value;
   const live = useLive("acl.tokens.list", AclTokenStub, { isSkipped: kind === "unchecked" });
+  // The secret of a new token must not stay on the page after its creator has signed out in another tab.
+  useEffect(() => setSecret(""), [session.secret.value]);
   if (kind === "unchecked")
     return (
       <Page title="Tokens">
