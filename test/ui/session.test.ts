@@ -39,4 +39,12 @@ describe.skipIf(!component("chromium"))("a session of the web UI", () => {
     await shows(page, "Sign in to see this.");
     await page.getByText("This is the secret of the new token.").waitFor({ state: "detached" });
   });
+
+  test("can be ended although its token no longer works", async () => {
+    const page = await open("/ui/settings/tokens", "deleted");
+    await shows(page, "Your token no longer works.");
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.getByText("Your token no longer works.").waitFor({ state: "detached" });
+    expect(await page.evaluate("localStorage.getItem('drover.token')")).toBeNull();
+  });
 });

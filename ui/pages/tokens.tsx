@@ -107,21 +107,20 @@ export function SignInPage() {
         <Panel>{NO_ACCESS_CONTROL}</Panel>
       </Page>
     );
+  // A stored token must be removable even if the agent refuses it or does not answer.
+  const signOut = session.secret.value !== "" && (
+    <button type="button" class="button" onClick={() => session.use("")}>
+      Sign out
+    </button>
+  );
   if (kind !== "token" || !token)
     return (
-      <Page title="Sign in">
+      <Page title="Sign in" actions={signOut}>
         <SignInForm />
       </Page>
     );
   return (
-    <Page
-      title="Your token"
-      actions={
-        <button type="button" class="button" onClick={() => session.use("")}>
-          Sign out
-        </button>
-      }
-    >
+    <Page title="Your token" actions={signOut}>
       <Panel>
         <Facts
           of={[
