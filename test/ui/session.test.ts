@@ -47,4 +47,13 @@ describe.skipIf(!component("chromium"))("a session of the web UI", () => {
     await page.getByText("Your token no longer works.").waitFor({ state: "detached" });
     expect(await page.evaluate("localStorage.getItem('drover.token')")).toBeNull();
   });
+
+  test("notices a sign-out that happened while the page waited in the history", async () => {
+    const page = await open("/ui/jobs");
+    await shows(page, /^web$/);
+    await page.evaluate(
+      "localStorage.clear(); dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }))",
+    );
+    await shows(page, "Sign in to see this.");
+  });
 });

@@ -34,7 +34,9 @@ export class Session {
     this.reads = new ApiClient({
       send: async (request) => responseOf(await link.request({ ...request, token: this.secret.peek() })),
     });
-    addEventListener("storage", () => (this.secret.value = localStorage.getItem(TOKEN_KEY) ?? ""));
+    // A page that waits in the browser's history may miss a sign-out, so it looks again when it is shown.
+    for (const event of ["storage", "pageshow"])
+      addEventListener(event, () => (this.secret.value = localStorage.getItem(TOKEN_KEY) ?? ""));
   }
 
   /** An empty secret signs out. */
