@@ -56,4 +56,13 @@ describe.skipIf(!component("chromium"))("a session of the web UI", () => {
     );
     await shows(page, "Sign in to see this.");
   });
+
+  test("begins in a tab that was opened before the agent was upgraded", async () => {
+    const { SecretID } = await server.tokenWith("viewer", 'namespace "default" { policy = "read" }');
+    const page = await open("/ui/settings/tokens", "");
+    await page.route(/\/assets\/rules-/, (route) => route.fulfill({ status: 404 }));
+    await page.getByLabel("Secret ID").fill(SecretID);
+    await page.keyboard.press("Enter");
+    await page.getByRole("link", { name: "viewer" }).waitFor();
+  });
 });

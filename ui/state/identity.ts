@@ -35,5 +35,9 @@ function kindOf(token: AclToken | undefined): Identity["kind"] {
 
 async function permissionsOf(isUnlimited: boolean, rules: readonly string[]): Promise<Permissions> {
   if (isUnlimited) return Permissions.management;
-  return rules.length === 0 ? unknownCaller.permissions : (await import("./rules.ts")).permissionsFrom(rules);
+  if (rules.length === 0) return unknownCaller.permissions;
+  // The file is gone if the agent has been upgraded since the page was loaded. The UI then offers everything, which is
+  // safe because the agent checks each request.
+  const parser = await import("./rules.ts").catch(() => undefined);
+  return parser ? parser.permissionsFrom(rules) : Permissions.management;
 }
