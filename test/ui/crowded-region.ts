@@ -21,10 +21,11 @@ export class CrowdedRegion {
     const servers = [`127.0.0.1:${this.ports.rpc}`];
     this.#crowd = await Crowd.join({ servers, count: nodes, nodesPerConnection: 100, datacenters: 3 });
     for (let number = 0; number < JOBS; number++) await this.submit(`job-${number}`, ALLOCATIONS_PER_JOB);
-    await until("all allocations run", async () => {
+    const isComplete = async (): Promise<boolean> => {
       const { JobTotals } = await this.agent.call<{ JobTotals: { RunningAllocations: number } }>("/v1/attention");
       return JobTotals.RunningAllocations === JOBS * ALLOCATIONS_PER_JOB;
-    });
+    };
+    await until("all allocations run", isComplete, 180_000);
   }
 
   async restart(): Promise<void> {

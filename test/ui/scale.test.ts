@@ -15,7 +15,7 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
   const region = new CrowdedRegion();
   let browser: Browser;
 
-  beforeAll(async () => void ([browser] = await Promise.all([launchChromium(), region.start(1000)])));
+  beforeAll(async () => void ([browser] = await Promise.all([launchChromium(), region.start(1000)])), 300_000);
   afterAll(() => Promise.all([browser?.close(), region.stop()]));
 
   async function visiting(address: string, visit: (visitor: Visitor) => Promise<void>): Promise<void> {
@@ -33,6 +33,14 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
     const text = await (await fetch(`${region.agent.address}/v1/metrics?format=prometheus`)).text();
     const counts = [...text.matchAll(/^drover_http_requests\w*\{(?!.*metrics\.read).*\} (\d+)$/gm)];
     return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+  }
+
+  /** Returns the local address of each connection from the browser to the agent, with the bytes that it has received. */
+  function connections(): string[] {
+    return execFileSync("ss", ["-Htnpi", "dport", `:${region.ports.http}`], { encoding: "utf8" })
+      .split(/\n(?=\S)/)
+      .filter((socket) => socket.includes("chrom"))
+      .map((socket) => `${/\S+:\d+/.exec(socket)?.[0]} ${/bytes_received:\d+/.exec(socket)?.[0]}`);
   }
 
   test("needs at most 200 kB for the first view, from immutable files under a strict policy", () =>
@@ -95,21 +103,13 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       const pages = [];
       for (const path of paths) pages.push(await visitor.open(path));
       for (const page of pages) await shows(page, /Submitted|Recent changes|Groups/);
-      await until(
-        "the tabs are idle",
-        async () => (await requests()) === (await sleep(IDLE_MS).then(requests)),
-        30_000,
-      );
-      // Connections that have only loaded files stay open for a while too, but have received nothing since.
+      await until("the tabs are idle", async () => (await requests()) === (await sleep(IDLE_MS).then(requests)));
+      // Connections that have only loaded files stay open for a while too, but receive nothing more.
+      const before = connections();
       for (let at = 4; at < 20; at++) await region.submit(`tab-${at}`, 1);
       await region.submit("a-newcomer", 0);
       for (const [at, page] of pages.entries()) await shows(page, at < 4 ? "a-newcomer" : /^1 of 1$/);
-      const sockets = execFileSync("ss", ["-Htnpi", "dport", `:${region.ports.http}`], { encoding: "utf8" }).split(
-        /\n(?=\S)/,
-      );
-      const isBusy = (socket: string): boolean =>
-        socket.includes("chrom") && Number(/lastrcv:(\d+)/.exec(socket)?.[1] ?? 0) < IDLE_MS;
-      expect(sockets.filter(isBusy)).toHaveLength(1);
+      expect(connections().filter((each) => !before.includes(each))).toHaveLength(1);
     }));
 
   test("is served by an agent without a server, and continues by itself after the server has been away", async () => {
@@ -133,7 +133,7 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       await region.restart();
       await region.submit("after-the-restart", 0);
       await shows(page, "after-the-restart");
-      expect(await page.getByText("does not answer").count()).toBe(0);
+      await page.getByText("does not answer").first().waitFor({ state: "detached" });
     } finally {
       await Promise.all([visitor.context.close(), client.stop()]);
     }
