@@ -3,6 +3,7 @@ import type { FederatedRegion } from "#test/support";
 import type { Page } from "#test/tools";
 import { shows } from "./browser.ts";
 import type { Hands } from "./hands.ts";
+import { rolledOut } from "./world.ts";
 
 function jobFile(name: string, script: string, more = ""): string {
   return `job "${name}" {
@@ -71,7 +72,9 @@ export class Story {
     await shows(this.#page, "Unsupported argument", /Did you mean "count"/, "Line 3");
     await this.#inspect("diagnostics");
     await this.#submit(jobFile(this.#name, serving("first version"), rolling(1)), "1 allocation will start.");
-    await shows(this.#page, "1 of 1");
+    await shows(this.#page, /^1 of 1$/);
+    // A job cannot be scaled during a rollout.
+    await this.#rolloutEnds(0);
   }
 
   async #scale(): Promise<void> {
@@ -88,7 +91,7 @@ export class Story {
     await this.#inspect("scale");
     await this.#confirm("Scale");
     await shows(this.#page, /^2 of 2$/, "Group web from 1 to 2");
-    await this.#rolloutEnds();
+    await this.#rolloutEnds(1);
   }
 
   async #rollOut(): Promise<void> {
@@ -100,7 +103,7 @@ export class Story {
     await shows(this.#page, "Rollout of version 2", "1 of 1 canaries healthy");
     await this.#press("Promote");
     await this.#confirm("Promote");
-    await this.#rolloutEnds();
+    await this.#rolloutEnds(2);
     await this.#follow("Versions");
     await shows(this.#page, /first version.*=>.*second version/);
     await this.#inspect("versions");
@@ -176,7 +179,8 @@ export class Story {
     await this.#confirm("Run");
   }
 
-  async #rolloutEnds(): Promise<void> {
+  async #rolloutEnds(version: number): Promise<void> {
+    await rolledOut(this.#region, this.#name, version);
     await this.#page.getByRole("heading", { name: /^Rollout of/ }).waitFor({ state: "detached" });
   }
 

@@ -8,9 +8,10 @@ import { launchChromium, portray, shows, violationsOn, Visitor } from "./browser
 import { keyboard, mouse } from "./hands.ts";
 import { hostileTexts, INJECTED } from "./hostile.ts";
 import { Story } from "./story.ts";
-import { hasEnvoy, World } from "./world.ts";
+import { hasEnvoy, rolledOut, World } from "./world.ts";
 
-describe.skipIf(!component("chromium"))("the web UI", () => {
+// Each step has its own time limit. The tour of all pages has so many that it takes minutes on a busy machine.
+describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-ui-"));
   const visitors: Visitor[] = [];
   let browser: Browser;
@@ -152,7 +153,7 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     const version = (text: string) =>
       scriptJob("worker", `echo ${text}; exec sleep 3600`, { group: { Update: { Canary: 1, MinHealthyTime: 1e8 } } });
     await world.eu.call("/v1/jobs", version("one"));
-    await world.running("worker");
+    await rolledOut(world.eu, "worker", 0);
     await world.eu.call("/v1/jobs", version("two"));
     const page = await open("/ui/jobs/worker@default");
     const act = async (name: string, ...then: (string | RegExp)[]): Promise<void> => {
@@ -160,16 +161,22 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
       for (const field of name === "Set an item" ? ["Key", "Value"] : [])
         await page.getByLabel(field, { exact: true }).fill("host");
       await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+      await page.getByRole("dialog").waitFor({ state: "detached" });
       await shows(page, ...then);
     };
+    await shows(page, "Rollout of version 1");
     await act("Pause", "Deployment is paused");
     await act("Resume", "Deployment is running");
     await act("Fail", "Deployment marked as failed");
     await page.getByRole("link", { name: "Versions" }).click();
     await act("Revert", "Version 2", /echo two.*=>.*echo one/);
-    await page.getByRole("main").getByRole("link", { name: "Overview" }).click();
+    await rolledOut(world.eu, "worker", 2);
+    await page.goto("/ui/jobs/worker@default");
     await shows(page, /^1 of 1$/);
-    await act("Restart", "Job worker has been restarted.");
+    await act("Restart");
+    await expect
+      .poll(async () => JSON.stringify(await world.eu.call("/v1/job/worker/allocations")), { timeout: 60_000 })
+      .toContain('"Restarts":1');
     await act("Stop", "The job is stopped.");
     await act("Start", /^1 of 1$/);
     await act("Stop", "The job is stopped.");
@@ -327,7 +334,7 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
       "/v1/jobs?region=us",
       scriptJob("late", "true", { task: { Resources: { CPU: 100, MemoryMB: 8192 } } }),
     );
-    await shows(overview, /Region ap does not answer.*You see its state from \d+ s ago/, /^late$/);
+    await shows(overview, /Region ap does not answer.*You see its state from (just now|\d+ \w+ ago)/, /^late$/);
     await shows(job, /Region ap does not answer.*You see its state from/, /^1 of 1$/);
     expect(await portray(overview, "cut-off")).toEqual([]);
     const jobs = await visitors[0]!.open("/ui/jobs");

@@ -15,6 +15,14 @@ const TALKING = `echo listening on port 8080; echo cache is cold >&2; for n in 1
 
 export const hasEnvoy = component("envoy") !== undefined;
 
+/** Waits until a version of a job has been rolled out. A page can show all allocations as running before that. */
+export async function rolledOut(region: FederatedRegion, job: string, version: number): Promise<void> {
+  await until(`version ${version} of ${job} is rolled out`, async () => {
+    const latest = await region.call<{ JobVersion: number; Status: string } | null>(`/v1/job/${job}/deployment`);
+    return latest?.JobVersion === version && latest.Status === "successful";
+  });
+}
+
 /** Three regions with access control, in which something of every kind exists. Region `us` is left empty for stories. */
 export class World {
   readonly federation: Federation;
@@ -111,9 +119,7 @@ export class World {
     await this.eu.call("/v1/mesh/intention?source=*&destination=*", { Action: "allow" });
     await this.#submit("checkout", "v0");
     await this.#submit("gateway", "v0", "", 'proxy {\nupstreams {\ndestination_name = "checkout"\n}\n}');
-    const isDeployed = async (job: string) =>
-      (await this.eu.call<{ Status: string } | null>(`/v1/job/${job}/deployment`))?.Status === "successful";
-    await until("both jobs are deployed", async () => (await isDeployed("checkout")) && isDeployed("gateway"));
+    for (const job of ["checkout", "gateway"]) await rolledOut(this.eu, job, 0);
     type Ports = { AllocatedResources: { Shared: { Ports: { Label: string; Value: number }[] } } };
     const { AllocatedResources } = await this.eu.call<Ports>(`/v1/allocation/${(await this.running("gateway")).ID}`);
     const port = AllocatedResources.Shared.Ports.find(({ Label }) => Label.startsWith("connect-upstream"))?.Value ?? 0;
