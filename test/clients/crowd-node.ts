@@ -40,6 +40,9 @@ export interface NodeBehavior {
   readonly datacenters?: number;
   readonly cpuMhz?: number;
   readonly memoryMib?: number;
+  readonly devices?: NodeResources["devices"];
+  /** The default is "global". */
+  readonly region?: string;
 }
 
 export interface CrowdTotals {
@@ -130,7 +133,8 @@ export class CrowdNode {
   async #call(up: Partial<NodeUp>): Promise<NodeDown | undefined> {
     if (!this.#stream) return undefined;
     const callId = ++this.#calls;
-    const envelope = { callId, version: NODE_STREAM_VERSION, region: "global", remainingMs: 10_000 };
+    const { region = "global" } = this.#behavior;
+    const envelope = { callId, version: NODE_STREAM_VERSION, region, remainingMs: 10_000 };
     this.#stream.write(framed([encodeShortLived(NodeUp, empty(NodeUp, Object.assign(envelope, up)))]));
     this.#totals.messages++;
     const sentMs = performance.now();
@@ -191,7 +195,10 @@ export function startedTaskDetails(timeMs: number): Uint8Array {
   });
 }
 
-function nodeOf(number: number, { datacenters = 1, cpuMhz = 4000, memoryMib = 8192 }: NodeBehavior): Node {
+function nodeOf(
+  number: number,
+  { datacenters = 1, cpuMhz = 4000, memoryMib = 8192, devices = null }: NodeBehavior,
+): Node {
   const healthy = {
     attributes: null,
     detected: true,
@@ -212,6 +219,7 @@ function nodeOf(number: number, { datacenters = 1, cpuMhz = 4000, memoryMib = 81
       cpu: { cpuShares: cpuMhz, totalCpuCores: 4, reservableCpuCores: null },
       memory: { memoryMb: memoryMib },
       disk: { diskMb: 100_000 },
+      devices,
     }),
     reservedResources: empty(NodeReservedResources),
   });
