@@ -55,6 +55,22 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     expect(visitor.errors).toEqual([]);
   });
 
+  test("shows the turns of a multi-region rollout, and asks for nothing while a region waits for another", async () => {
+    const Multiregion = { Strategy: { MaxParallel: 1 }, Regions: [{ Name: "eu" }, { Name: "us" }] };
+    // The first region does not finish its turn during the test.
+    const group = { Update: { MinHealthyTime: 240e9 } };
+    await eu.call("/v1/jobs", jobWith({ Multiregion }, "web", "exec sleep 3600", { group }));
+    const page = await visitor.open("/ui/jobs/web@default");
+    await showsRow(page, /^eu Deploying Deployment is running 0 of 1/);
+    await showsRow(page, /^us Pending .*waiting for peer region/);
+    expect(await portray(page, "multi-region")).toEqual([]);
+    await page.goto("/ui/");
+    await shows(page, "waiting for peer region");
+    await portray(page, "multi-region-overview");
+    expect(await page.getByRole("main").getByRole("button").allInnerTexts()).toEqual([]);
+    await eu.call("/v1/job/web?global=true&purge=true", undefined, { method: "DELETE" });
+  });
+
   test("dispatches a job with a payload, and downloads a file of the launch", async () => {
     const ParameterizedJob = { Payload: "required", MetaRequired: ["city"], MetaOptional: ["street"] };
     const script = "(cat local/order; printf '\\377\\0'; echo $NOMAD_META_city) >local/out";

@@ -43,7 +43,8 @@ export function concernsOf({ regions, rows }: Live<Attention>): number {
 }
 
 const isAway = ({ status }: RegionRows<unknown>): boolean => status === "last-known" || status === "unknown";
-const isWaiting = (rollout: Deployment): boolean => toneOf(rolloutStatus(rollout)) === "warn";
+/** A rollout that is pending or blocked waits for other regions, and not for an operator. */
+const isWaiting = (rollout: Deployment): boolean => ["waiting", "paused"].includes(rolloutStatus(rollout));
 
 export function OverviewPage() {
   const [{ session }, attention] = [useApp(), useAttention()];
