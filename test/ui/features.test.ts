@@ -62,13 +62,17 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     await eu.call("/v1/jobs", jobWith({ Multiregion }, "web", "exec sleep 3600", { group }));
     const page = await visitor.open("/ui/jobs/web@default");
     await showsRow(page, /^eu Deploying Deployment is running 0 of 1/);
-    await showsRow(page, /^us Pending .*waiting for peer region/);
+    await showsRow(page, /^us Pending .*waiting for peer region (?!0 of 0)/);
     expect(await portray(page, "multi-region")).toEqual([]);
     await page.goto("/ui/");
     await shows(page, "waiting for peer region");
     await portray(page, "multi-region-overview");
     expect(await page.getByRole("main").getByRole("button").allInnerTexts()).toEqual([]);
-    await eu.call("/v1/job/web?global=true&purge=true", undefined, { method: "DELETE" });
+    await page.goto("/ui/jobs/web@default");
+    await federation.cut("us");
+    await showsRow(page, /^us Unreachable .*last report was: Deployment is pending/).finally(() =>
+      federation.heal("us"),
+    );
   });
 
   test("dispatches a job with a payload, and downloads a file of the launch", async () => {

@@ -7,6 +7,7 @@ import {
   isCanarying,
   type ProgressiveState,
   type ProgressiveStep,
+  type RegionProgress,
   RolloutProgress,
   type StepSamples,
   Timeline,
@@ -156,6 +157,12 @@ function Steps({ state: { service, steps, step: current, phase } }: { readonly s
   );
 }
 
+function regionStatus(progress: RegionProgress): string {
+  if (!progress.isAnswering) return "unreachable";
+  if (progress.awaitsPromotion || progress.awaitsApproval) return "waiting";
+  return progress.status === "running" ? "deploying" : progress.status;
+}
+
 /** Shows the rollout in all regions of a multi-region job. It is read again when its deployment changes in any of them. */
 function Regions({
   deployment: { jobId: id, namespace, jobVersion, modifyIndex },
@@ -177,17 +184,7 @@ function Regions({
         {
           title: "Status",
           width: 14,
-          cell: (row) => (
-            <Status
-              word={
-                row.awaitsPromotion || row.awaitsApproval
-                  ? "waiting"
-                  : row.status === "running"
-                    ? "deploying"
-                    : row.status
-              }
-            />
-          ),
+          cell: (row) => <Status word={regionStatus(row)} />,
         },
         {
           title: "Reason",
@@ -197,7 +194,7 @@ function Regions({
         {
           title: "Healthy",
           width: 10,
-          cell: (row) => row.isAnswering && `${row.healthyAllocs} of ${row.desiredTotal}`,
+          cell: (row) => row.desiredTotal > 0 && `${row.healthyAllocs} of ${row.desiredTotal}`,
         },
         { title: "Changed", width: 11, isRight: true, cell: ({ modifyTimeMs }) => <Ago timeMs={modifyTimeMs} /> },
       ]}
