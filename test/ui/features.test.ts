@@ -111,6 +111,17 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     expect((await eu.send("/v1/jobs", undefined, { token })).status).toBe(403);
   });
 
+  test("shows the state of the autoscaler for a group, with its reason", async () => {
+    const check = [{ load: [{ strategy: [{ "fixed-value": [{ value: 3 }] }] }] }];
+    const Scaling = { Min: 1, Max: 2, Policy: { check, evaluation_interval: "1s", cooldown: "1s" } };
+    const group = { Scaling, Update: { MaxParallel: 0 } };
+    await eu.call("/v1/jobs", scriptJob("elastic", "exec sleep 3600", { group }));
+    const page = await visitor.open("/ui/jobs/elastic@default");
+    await shows(page, "Group work from 1 to 2", "1 to 2 allocations", /^Limited$/);
+    expect(await page.getByRole("listitem").filter({ hasText: "evaluated" }).innerText()).toContain("the maximum is 2");
+    expect(await portray(page, "autoscaler")).toEqual([]);
+  });
+
   test("shows the devices of a node, and why one cannot be used", async () => {
     const devices = [sampleGpus("A100", "GPU-5f0c19aa-7d1e-4b52-9a3c-0e8d41b7c6f2 GPU-2!")];
     const crowd = await Crowd.join({ servers: [`127.0.0.1:${eu.ports.rpc}`], count: 1, region: "eu", devices });

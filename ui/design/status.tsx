@@ -3,11 +3,11 @@ import { Icon } from "./icon.tsx";
 export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
 
 const wordsOfTone: readonly (readonly [Tone, string])[] = [
-  ["good", "running ready healthy alive successful success pass current authority live stable available valid"],
-  ["busy", "starting initializing deploying draining unblocking stopping preparing shifting warming measuring"],
+  ["good", "running ready healthy alive successful success pass current authority live stable available valid steady"],
+  ["busy", "starting initializing deploying draining unblocking stopping preparing shifting warming measuring scaling"],
   [
     "warn",
-    "pending blocked paused waiting behind ineligible disconnected unknown outage inconclusive expiring last-known leaving restarting stranded refused warning exhausted",
+    "pending blocked paused waiting behind ineligible disconnected unknown outage inconclusive expiring last-known leaving restarting stranded refused warning exhausted limited",
   ],
   [
     "bad",

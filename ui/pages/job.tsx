@@ -10,12 +10,11 @@ import {
   isSystemJob,
   Job,
   JobListStub,
-  JobScaleStatus,
   ServiceRegistration,
   type TaskGroup,
   type TroubledJob,
 } from "#core/model";
-import { Bar, Moments } from "../design/figures.tsx";
+import { Bar } from "../design/figures.tsx";
 import { Empty, Facts, Page, Panel, Tabs, Tag } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
@@ -27,6 +26,7 @@ import { dispatchJob, launchJob, restartJob, scaleGroup, startJob, stopJob } fro
 import { Lazy, Loaded, RegionNotices } from "../parts/loaded.tsx";
 import { Logs } from "../parts/logs.tsx";
 import { Rollout } from "../parts/rollout.tsx";
+import { Scaling } from "../parts/scaling.tsx";
 import { ServiceInstances } from "../parts/services.tsx";
 import { Cause, Obstacles, useExplanation, Waits } from "../parts/why.tsx";
 import { useApp, useRegion } from "../state/app.ts";
@@ -258,29 +258,6 @@ function Groups({ job, allocations }: Props) {
           },
         ]}
       />
-    </Panel>
-  );
-}
-
-/** Shows who has changed the counts and why, which includes the decisions of an autoscaler. */
-function Scaling({ job }: Pick<Props, "job">) {
-  // An autoscaler also records decisions that leave the job as it is.
-  const isScaled = job.taskGroups?.some(({ scaling }) => scaling?.enabled);
-  const [status] = useLive("job.scale.status", JobScaleStatus, {
-    ...about(job),
-    ...(!isScaled && { revision: job.modifyIndex }),
-  }).rows;
-  const moments = Object.entries(status?.taskGroups ?? {}).flatMap(([group, { events }]) =>
-    (events ?? []).slice(0, 5).map(({ timeMs, count, previousCount, message, error }) => ({
-      timeMs,
-      tone: error ? ("bad" as const) : undefined,
-      title: count === null ? `Group ${group} stays as it is` : `Group ${group} from ${previousCount} to ${count}`,
-      detail: message,
-    })),
-  );
-  return moments.length === 0 ? null : (
-    <Panel title="Scaling">
-      <Moments of={moments} />
     </Panel>
   );
 }
