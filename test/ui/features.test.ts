@@ -122,6 +122,18 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     expect(await portray(page, "autoscaler")).toEqual([]);
   });
 
+  test("shows CSI volumes and plugins, and why they cannot be used", async () => {
+    const task = { Driver: "absent", CSIPluginConfig: { ID: "disks", Type: "node" } };
+    await eu.call("/v1/jobs", scriptJob("disks", "", { task }));
+    const RequestedCapabilities = [{ AccessMode: "single-node-writer", AttachmentMode: "file-system" }];
+    const Volumes = [{ ID: "db", PluginID: "disks", ExternalID: "vol-1", RequestedCapabilities }];
+    await eu.call("/v1/volume/csi/db", { Volumes });
+    const page = await visitor.open("/ui/volumes");
+    await showsRow(page, /^db Unavailable The plugin is not healthy on any node. disks 0 0$/);
+    await showsRow(page, /^disks Unhealthy .* not needed 0 of 1$/);
+    expect(await portray(page, "volumes")).toEqual([]);
+  });
+
   test("shows the devices of a node, and why one cannot be used", async () => {
     const devices = [sampleGpus("A100", "GPU-5f0c19aa-7d1e-4b52-9a3c-0e8d41b7c6f2 GPU-2!")];
     const crowd = await Crowd.join({ servers: [`127.0.0.1:${eu.ports.rpc}`], count: 1, region: "eu", devices });

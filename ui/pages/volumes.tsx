@@ -1,35 +1,12 @@
 import { shortId } from "#core/base";
-import { HostVolumeStub } from "#core/model";
-import { bool, type InferFields, int, struct, text } from "#core/schema";
-import { Empty, Page, Tag } from "../design/layout.tsx";
+import { CSIPluginListStub, CSIVolListStub, HostVolumeStub } from "#core/model";
+import { Empty, Name, Page } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
 import { bytesText, counted } from "../design/text.tsx";
 import { List, RegionChoice } from "../parts/loaded.tsx";
 import { useApp, useRegion } from "../state/app.ts";
 import { nodeHref } from "../state/links.ts";
 import { useLive } from "../state/live.ts";
-
-/** The fields that the lists of CSI volumes and plugins have in common. */
-const pluginFields = {
-  id: text(1),
-  provider: text(2),
-  controllerRequired: bool(3),
-  controllersHealthy: int(4),
-  controllersExpected: int(5),
-  nodesHealthy: int(6),
-  nodesExpected: int(7),
-};
-const PluginRow = struct("CsiPluginRow", pluginFields);
-const VolumeRow = struct("CsiVolumeRow", {
-  ...pluginFields,
-  namespace: text(8),
-  pluginId: text(9),
-  schedulable: bool(10),
-  currentReaders: int(11),
-  currentWriters: int(12),
-});
-
-type PluginHealth = InferFields<typeof pluginFields>;
 
 const hostReasons = new Map([
   ["pending", "Its node has not reported it yet."],
@@ -44,14 +21,6 @@ export function VolumesPage() {
       <CsiVolumes />
       {session.may("plugins.list") && <Plugins />}
     </Page>
-  );
-}
-
-function Name({ name, namespace }: { readonly name: string; readonly namespace: string }) {
-  return (
-    <>
-      <span class="name">{name}</span> <Tag>{namespace !== "default" && namespace}</Tag>
-    </>
   );
 }
 
@@ -70,7 +39,11 @@ function HostVolumes() {
         <Empty icon="disk" title="There are no host volumes." advice="`drover volume create` makes one on a node." />
       }
       columns={[
-        { title: "Volume", value: ({ name, id }) => `${name} ${id}`, cell: (row) => <Name {...row} /> },
+        {
+          title: "Volume",
+          value: ({ name, id }) => `${name} ${id}`,
+          cell: ({ name, namespace }) => <Name name={name} tag={namespace !== "default" && namespace} />,
+        },
         { title: "Status", width: 14, value: ({ state }) => state, cell: ({ state }) => <Status word={state} /> },
         { title: "Reason", cell: ({ state }) => <span class="muted">{hostReasons.get(state)}</span> },
         { title: "Plugin", width: 14, value: ({ pluginId }) => pluginId },
@@ -96,7 +69,7 @@ function HostVolumes() {
   );
 }
 
-function pluginTrouble(plugin: PluginHealth): string {
+function pluginTrouble(plugin: CSIPluginListStub): string {
   if (plugin.controllerRequired && plugin.controllersHealthy === 0) return "No controller of the plugin is healthy.";
   if (plugin.nodesHealthy === 0) return "The plugin is not healthy on any node.";
   const missing = plugin.nodesExpected - plugin.nodesHealthy + plugin.controllersExpected - plugin.controllersHealthy;
@@ -106,7 +79,7 @@ function pluginTrouble(plugin: PluginHealth): string {
 }
 
 function CsiVolumes() {
-  const live = useLive("volumes.list", VolumeRow, { query: { type: "csi", namespace: "*" } });
+  const live = useLive("volumes.list", CSIVolListStub, { query: { type: "csi", namespace: "*" } });
   return (
     <List
       label="CSI volumes"
@@ -125,7 +98,7 @@ function CsiVolumes() {
         {
           title: "Volume",
           value: ({ id }) => id,
-          cell: ({ id, namespace }) => <Name name={id} namespace={namespace} />,
+          cell: ({ id, namespace }) => <Name name={id} tag={namespace !== "default" && namespace} />,
         },
         {
           title: "Status",
@@ -147,7 +120,7 @@ function CsiVolumes() {
 }
 
 function Plugins() {
-  const live = useLive("plugins.list", PluginRow, { query: { type: "csi" } });
+  const live = useLive("plugins.list", CSIPluginListStub, { query: { type: "csi" } });
   return live.rows.length === 0 ? null : (
     <List
       label="CSI plugins"
@@ -160,11 +133,7 @@ function Plugins() {
         {
           title: "Plugin",
           value: ({ id }) => id,
-          cell: ({ id, provider }) => (
-            <>
-              <span class="name">{id}</span> <Tag>{provider}</Tag>
-            </>
-          ),
+          cell: ({ id, provider }) => <Name name={id} tag={provider} />,
         },
         { title: "Status", width: 14, cell: (row) => <Status word={pluginTrouble(row) ? "unhealthy" : "healthy"} /> },
         { title: "Reason", cell: (row) => <span class="muted">{pluginTrouble(row)}</span> },
@@ -172,7 +141,8 @@ function Plugins() {
           title: "Controllers",
           width: 12,
           isRight: true,
-          cell: (row) => `${row.controllersHealthy} of ${row.controllersExpected}`,
+          cell: (row) =>
+            row.controllerRequired ? `${row.controllersHealthy} of ${row.controllersExpected}` : "not needed",
         },
         { title: "Nodes", width: 11, isRight: true, cell: (row) => `${row.nodesHealthy} of ${row.nodesExpected}` },
       ]}
