@@ -42,7 +42,7 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
     const load = await world.beginProgressiveRollout();
     const page = await open("/ui/jobs/checkout@default");
     try {
-      await shows(page, "Canary (version 1) 25 %", "requires approval");
+      await shows(page, "Canary (version 1) 25 %", "requires approval", "The step to 50 % needs approval.");
     } finally {
       await load.stop();
     }

@@ -18,7 +18,7 @@ import { Panel, Tag } from "../design/layout.tsx";
 import { printable } from "../design/lines.tsx";
 import { Status } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
-import { Ago, numberText, sentence } from "../design/text.tsx";
+import { Ago, numberText, Prose, sentence } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { jobHref } from "../state/links.ts";
 import { useLive } from "../state/live.ts";
@@ -77,15 +77,21 @@ export function Rollout({ deployment }: { readonly deployment: Deployment }) {
         ))}
       </div>
       {groups.map(
-        ([name, { progressive }]) => progressive && <Traffic key={name} state={progressive} version={jobVersion} />,
+        ([name, { progressive }]) => progressive && <Traffic key={name} state={progressive} deployment={deployment} />,
       )}
       {isMultiregion && <Regions deployment={deployment} />}
     </Panel>
   );
 }
 
-function Traffic({ state, version }: { readonly state: ProgressiveState; readonly version: number }) {
-  const { service, canaryPercent, baselineVersion, message, failure, callers, acknowledged, phase } = state;
+/** The agent's message at a gate names a command, for which the page has a button. */
+function latestNews({ phase, steps, step, failure, message }: ProgressiveState, { status }: Deployment): string {
+  const isAtGate = phase === "waiting" && status === "running";
+  return failure || (isAtGate ? `The step to ${steps?.[step]?.percent} % needs approval` : message);
+}
+
+function Traffic({ state, deployment }: { readonly state: ProgressiveState; readonly deployment: Deployment }) {
+  const { service, canaryPercent, baselineVersion, callers, acknowledged, phase } = state;
   const [steps, baselinePercent] = [state.steps ?? [], baselinePercentAt(canaryPercent)];
   const stablePercent = Number((100 - canaryPercent - baselinePercent).toFixed(2));
   const series = (measure: (samples: StepSamples) => number | null) => {
@@ -99,7 +105,7 @@ function Traffic({ state, version }: { readonly state: ProgressiveState; readonl
         <div class="row">
           <h3>Traffic of {service}</h3>
           <span class="legend canary push">
-            Canary (version {version}) {canaryPercent} %
+            Canary (version {deployment.jobVersion}) {canaryPercent} %
           </span>
           <span class="legend baseline">
             Baseline (version {baselineVersion}) {baselinePercent} %
@@ -116,7 +122,7 @@ function Traffic({ state, version }: { readonly state: ProgressiveState; readonl
           total={100}
         />
         <p>
-          {sentence(failure || message)}{" "}
+          <Prose text={sentence(latestNews(state, deployment))} />{" "}
           {phase !== "ended" && (
             <span class="muted">
               {acknowledged} of {callers} callers have applied these weights.
@@ -151,7 +157,7 @@ function Steps({ state: { service, steps, step: current, phase } }: { readonly s
         { title: "Verdict", width: 14, cell: (step) => <Status word={verdictOf(step)} /> },
         { title: "Canary", cell: ({ canary }) => samplesText(canary) },
         { title: "Baseline", cell: ({ baseline }) => samplesText(baseline) },
-        { title: "Reason", cell: ({ reason }) => <span class="muted">{reason}</span> },
+        { title: "Reason", cell: ({ verdict, reason }) => verdict !== "pass" && <span class="muted">{reason}</span> },
       ]}
     />
   );
