@@ -98,7 +98,7 @@ export class Story {
     await this.#follow("Definition");
     await this.#submit(
       jobFile(this.#name, serving("second version"), rolling(2)),
-      "1 allocation will start as canaries.",
+      "1 allocation will start as a canary.",
     );
     await shows(this.#page, "Rollout of version 2", "1 of 1 canaries healthy");
     await this.#press("Promote");

@@ -43,6 +43,7 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
     const page = await open("/ui/jobs/checkout@default");
     try {
       await shows(page, "Canary (version 1) 25 %", "requires approval", "The step to 50 % needs approval.");
+      await shows(page, /^\d \(1 wanted\)$/);
     } finally {
       await load.stop();
     }
@@ -66,7 +67,7 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
         "Version 0 was submitted",
       ],
       ["jobs", "jobs", "billing", "Exit Code: 1", /has no place/],
-      [job, "job", /^2 of 2$/],
+      [job, "job", /^2 of 2$/, "any datacenter"],
       ["jobs/search", "", "Group work has no place for 1 allocation."],
       ["jobs/reports%2Fnightly@default", "", "no attempt is left"],
       ["jobs/storefront/allocations?namespace=shop", "", "work[1]"],

@@ -187,21 +187,22 @@ function Plan({ candidate }: { readonly candidate: Candidate | undefined }) {
   );
 }
 
-const EFFECTS: readonly (readonly [keyof DesiredUpdates, string])[] = [
+const EFFECTS: readonly (readonly [keyof DesiredUpdates, one: string, several?: string])[] = [
   ["place", "start"],
-  ["canary", "start as canaries"],
+  ["canary", "start as a canary", "start as canaries"],
   ["destructiveUpdate", "be replaced"],
   ["inPlaceUpdate", "be updated in place"],
   ["migrate", "move"],
   ["stop", "stop"],
-  ["preemptions", "be evicted from other jobs"],
+  ["preemptions", "be evicted from another job", "be evicted from other jobs"],
 ];
 
 function effectText({ annotations }: JobPlanResponse): string {
   const groups = Object.values(annotations?.desiredTgUpdates ?? {});
-  const parts = EFFECTS.map(([name, text]) => [groups.reduce((sum, group) => sum + group[name], 0), text] as const)
-    .filter(([count]) => count > 0)
-    .map(([count, text]) => `${counted(count, "allocation")} will ${text}.`);
+  const parts = EFFECTS.flatMap(([name, one, several = one]) => {
+    const count = groups.reduce((sum, group) => sum + group[name], 0);
+    return count === 0 ? [] : `${counted(count, "allocation")} will ${count === 1 ? one : several}.`;
+  });
   return parts.join(" ") || "No allocation changes.";
 }
 

@@ -233,7 +233,7 @@ function Groups({ job, allocations }: Props) {
         total={Math.max(group.count, count("running", group) + count("pending", group))}
       />
       {count("running", group)}
-      {hasCount && (count("running", group) > group.count ? `, ${group.count} wanted` : ` of ${group.count}`)}
+      {hasCount && (count("running", group) > group.count ? ` (${group.count} wanted)` : ` of ${group.count}`)}
     </span>
   );
   return (
@@ -260,6 +260,10 @@ function Groups({ job, allocations }: Props) {
       />
     </Panel>
   );
+}
+
+function datacentersText(names: readonly string[]): string {
+  return names.includes("*") ? "any datacenter" : `datacenter${names.length > 1 ? "s" : ""} ${names.join(", ")}`;
 }
 
 function About({ job }: Pick<Props, "job">) {
@@ -296,7 +300,7 @@ function About({ job }: Pick<Props, "job">) {
               <Tag>{job.versionTag?.name}</Tag>
             </>,
           ],
-          ["Runs in", `datacenter ${job.datacenters?.join(", ")}, pool ${job.nodePool}`],
+          ["Runs in", `${datacentersText(job.datacenters ?? [])}, pool ${job.nodePool}`],
           [
             "Regions",
             job.multiregion?.regions?.map(({ name }) => (

@@ -247,7 +247,7 @@ function JobConcern({ job }: { readonly job: Placed<TroubledJob> }) {
         </a>
         <Place of={job} namespace={row.namespace} />
         <span class="muted small push">
-          {row.working} of {row.wanted} running
+          {row.working} {row.working <= row.wanted && `of ${row.wanted} `}running
         </span>
       </div>
       <JobReason job={row} region={region} />

@@ -215,6 +215,17 @@ const steps = {
   ],
 } as const;
 
+const outcomes: Readonly<Record<keyof typeof steps, string>> = {
+  promote: "has been promoted",
+  approve: "has been approved",
+  skip: "skips its current step",
+  pause: "has been paused",
+  resume: "has been resumed",
+  unblock: "has been unblocked",
+  abort: "is being aborted",
+  fail: "has been marked as failed",
+};
+
 export function rolloutActions(deployment: Deployment, region: string): Action[] {
   const { id, namespace, status, jobId, jobVersion } = deployment;
   if (!isDeploymentActive(deployment)) return [];
@@ -246,7 +257,7 @@ export function rolloutActions(deployment: Deployment, region: string): Action[]
         command: () => [`deployment ${verb}`, [], id],
         run: (_values, call) =>
           call({ params: { id }, body: { DeploymentID: id, All: true, Pause: verb === "pause" } }),
-        done: `The rollout of ${jobId} has been told to ${verb}.`,
+        done: `The rollout of ${jobId} ${outcomes[verb]}.`,
       };
     });
 }
