@@ -4,6 +4,7 @@ import {
   AllocListStub,
   Deployment,
   Evaluation,
+  hasEnded,
   isDeploymentActive,
   isParameterized,
   isParent,
@@ -190,6 +191,8 @@ function Explanation({
     trouble?.modifyIndex,
     deploymentIndex,
     unwell.reduce((sum, row) => sum + row.modifyIndex, 0),
+    // An allocation can go from running to complete between two answers, without ever being seen as stopping.
+    allocations.rows.filter(({ clientStatus }) => hasEnded(clientStatus)).length,
   ].join();
   const [explanation] = useExplanation(job, region, isNeeded ? revision : undefined).rows;
   // The panel of the rollout already says what that waits for.
