@@ -4,6 +4,12 @@ import { join } from "node:path";
 import { Crowd } from "#test/clients";
 import { type AgentPorts, AgentProcess, freePorts, scriptJob, until } from "#test/support";
 
+const CONFIGURATION = `server {
+  enabled = true
+  min_heartbeat_ttl = "10m"
+}
+telemetry { prometheus_metrics = true }
+`;
 const JOBS = 20;
 const ALLOCATIONS_PER_JOB = 500;
 
@@ -15,7 +21,7 @@ export class CrowdedRegion {
   #crowd: Crowd | undefined;
 
   async start(nodes: number): Promise<void> {
-    writeFileSync(join(this.folder, "agent.hcl"), 'server {\n  enabled = true\n  min_heartbeat_ttl = "10m"\n}\n');
+    writeFileSync(join(this.folder, "agent.hcl"), CONFIGURATION);
     this.ports = await freePorts();
     await this.restart();
     const servers = [`127.0.0.1:${this.ports.rpc}`];

@@ -29,10 +29,11 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
   }
 
   /** Counts the requests that the agent has answered, apart from those for this count. */
-  async function requests(): Promise<number> {
+  async function requests(endpoint = ""): Promise<number> {
     const text = await (await fetch(`${region.agent.address}/v1/metrics?format=prometheus`)).text();
+    expect(text).toContain("drover_http_requests");
     const counts = [...text.matchAll(/^drover_http_requests\w*\{(?!.*metrics\.read).*\} (\d+)$/gm)];
-    return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+    return counts.reduce((sum, [line, count]) => sum + (line.includes(endpoint) ? Number(count) : 0), 0);
   }
 
   /** Returns the local address of each connection from the browser to the agent, with the bytes that it has received. */
@@ -103,7 +104,7 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       const pages = [];
       for (const path of paths) pages.push(await visitor.open(path));
       for (const page of pages) await shows(page, /Submitted|Recent changes|Groups/);
-      await until("the tabs are idle", async () => (await requests()) === (await sleep(IDLE_MS).then(requests)));
+      await until("the tabs are idle", async () => (await requests()) === (await sleep(IDLE_MS).then(() => requests())));
       // Connections that have only loaded files stay open for a while too, but receive nothing more.
       const before = connections();
       for (let at = 4; at < 20; at++) await region.submit(`tab-${at}`, 1);
