@@ -21,6 +21,13 @@ export interface QueryParameter {
   readonly help: string;
 }
 
+export const KNOWN_ROWS = {
+  known_rows: {
+    type: "int",
+    help: "the length of the list at `index`; the query then waits until this list itself changes",
+  },
+} as const;
+
 export interface Endpoint {
   readonly methods: readonly Method[];
   /** `:name` stands for one segment of the path, and `:name+` for one or more. */

@@ -10,6 +10,7 @@ import {
   inRegion,
   JOB_BYTES_MAX,
   type Method,
+  KNOWN_ROWS,
   READ,
   WRITE,
 } from "./endpoint.ts";
@@ -126,7 +127,7 @@ export const endpoints = {
     path: "/v1/job/:id+/allocations",
     kind: "read",
     access: readJob,
-    query: { all: { type: "bool", help: "include allocations of earlier jobs with this id" } },
+    query: { all: { type: "bool", help: "include allocations of earlier jobs with this id" }, ...KNOWN_ROWS },
     help: "lists a job's allocations",
   },
   "job.evaluations": {
@@ -305,6 +306,7 @@ export const endpoints = {
     path: "/v1/evaluation/:id/allocations",
     kind: "read",
     access: inNamespaceOf("evaluation", "read-job"),
+    query: KNOWN_ROWS,
     help: "lists the allocations that an evaluation created or changed",
   },
   "deployments.list": {
@@ -326,6 +328,7 @@ export const endpoints = {
     path: "/v1/deployment/allocations/:id",
     kind: "read",
     access: inNamespaceOf("deployment", "read-job"),
+    query: KNOWN_ROWS,
     help: "lists a deployment's allocations",
   },
   "deployment.fail": {

@@ -1,4 +1,4 @@
-import { allOf, inNamespaceOf, inRegion, READ, WRITE } from "./endpoint.ts";
+import { allOf, inNamespaceOf, inRegion, KNOWN_ROWS, READ, WRITE } from "./endpoint.ts";
 
 export const nodeRead = inRegion("node:read");
 const nodeWrite = inRegion("node:write");
@@ -26,6 +26,7 @@ export const nodeEndpoints = {
     path: "/v1/node/:id/allocations",
     kind: "read",
     access: allOf(nodeRead, inNamespaceOf("rows", "read-job")),
+    query: KNOWN_ROWS,
     help: "lists a node's allocations",
   },
   "node.eligibility": {

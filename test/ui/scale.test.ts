@@ -113,6 +113,22 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       expect(connections().filter((each) => !before.includes(each))).toHaveLength(1);
     }));
 
+  /** Submits a new version of a job that no tab shows, four times a second. */
+  async function keepChanging(id: string, times: number): Promise<void> {
+    for (let at = 0; at < times; at++) await Promise.all([region.submit(id, 1 + (at % 2)), sleep(250)]);
+  }
+
+  test("reads the allocations of a job again only when they change", () =>
+    visiting(region.agent.address, async (visitor) => {
+      const page = await visitor.open("/ui/jobs/job-3@default");
+      await shows(page, "500 of 500");
+      const before = await requests("job.allocations");
+      await keepChanging("unrelated", 12);
+      expect(await requests("job.allocations")).toBe(before);
+      await region.submit("job-3", 499);
+      await shows(page, "499 of 499");
+    }));
+
   test("is served by an agent without a server, and continues by itself after the server has been away", async () => {
     writeFileSync(
       join(region.folder, "client.hcl"),

@@ -13,7 +13,7 @@ const ROWS_PER_CHUNK = 250;
 
 interface Reading {
   readonly views: readonly View[];
-  /** The query parameter with which the next request waits for a change. */
+  /** The query parameters with which the next request waits for a change. */
   readonly cursor: string;
   readonly body: string;
 }
@@ -83,8 +83,10 @@ function readingOf(response: Response, isEverywhere: boolean, isMap: boolean): R
   if (status >= 300 && !headers.get("content-type")?.startsWith("application/json"))
     return { ok: false, failure: refusalOf(response) };
   const data: unknown = JSON.parse(body);
-  if (!isEverywhere)
-    return ok({ views: [currentView(chunksOf(isMap ? Object.values(data ?? {}) : data))], cursor, body });
+  if (!isEverywhere) {
+    const views = [currentView(chunksOf(isMap ? Object.values(data ?? {}) : data))];
+    return ok({ views, cursor: Array.isArray(data) ? `${cursor}&known_rows=${data.length}` : cursor, body });
+  }
   const { Indexes, Regions } = data as AllRegionsJson;
   const views = Regions.map((each) => ({
     region: each.Region,

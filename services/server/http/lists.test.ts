@@ -301,6 +301,28 @@ test("a pagination token of another list is refused", async () => {
   expect(await answer.text()).toBe('next_token "default.web" does not belong to this list');
 });
 
+describe("a query that says how many allocations of a job it knows", () => {
+  async function waits(index: number, more: string): Promise<boolean> {
+    const park = vi.spyOn(watches, "park").mockClear();
+    await list(`job/other/allocations?index=${index}&wait=20ms&${more}`);
+    return park.mock.calls.length > 0;
+  }
+
+  test("waits although other jobs have changed, unless one of its rows has changed or is gone", async () => {
+    const [rows, index] = [region.slots("other").length, store.lastIndex];
+    const touch = (jobId: string): void => {
+      store.begin(store.lastIndex + 1);
+      store.setAllocationStatuses(region.slots(jobId)[0]!, "client", { desired: "run", client: "running", timeMs: 1 });
+    };
+    touch("web");
+    expect(await waits(index, `known_rows=${rows}`)).toBe(true);
+    expect(await waits(index, "")).toBe(false);
+    expect(await waits(index, `known_rows=${rows + 1}`)).toBe(false);
+    touch("other");
+    expect(await waits(index, `known_rows=${rows}`)).toBe(false);
+  });
+});
+
 describe("a list of 100,000 variables", () => {
   const seen = new Set<string>();
 

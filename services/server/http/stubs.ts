@@ -82,3 +82,7 @@ function withoutSchemas(drivers: Node["drivers"]): Node["drivers"] {
 export function namespaceAt(slot: number, { allocations }: Store): string {
   return allocations.jobAt(slot).namespace;
 }
+
+export function modifyIndexAt(slot: number, { allocations }: Store): number {
+  return allocations.columns.modifyIndex.get(slot);
+}

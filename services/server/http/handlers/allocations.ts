@@ -14,7 +14,7 @@ import {
   wantedNamespace,
 } from "../pages.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
-import { namespaceAt, withJob } from "../stubs.ts";
+import { modifyIndexAt, namespaceAt, withJob } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
 
 interface Flags {
@@ -110,6 +110,7 @@ export function allocationList(
         token: (slot, store) => tokenOf(store, slot),
         stub: (slot, store) => readAllocationStub(store, slot, { resources: false, taskStates: true }),
         index: (store) => store.tableIndex("allocs"),
+        modifyIndexOf: modifyIndexAt,
       },
       request,
       ports,

@@ -1,4 +1,4 @@
-import type { EndpointName, endpoints } from "#core/api";
+import { type EndpointName, type endpoints, parseUnsigned } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { compileFilter } from "#core/filter";
 import type { Struct } from "#core/schema";
@@ -59,6 +59,8 @@ export interface Listing<R, S> {
   readonly token: (row: R, store: Store) => string;
   readonly stub: (row: R, store: Store) => S;
   readonly index: (store: Store) => number;
+  /** Returns the index of the latest change of a row. A list that has this supports the parameter `known_rows`. */
+  readonly modifyIndexOf?: (row: R, store: Store) => number;
   readonly isSameForAll?: Query["isSameForAll"];
 }
 
@@ -147,9 +149,38 @@ async function walk<R, S>(
       const rows = checked ?? listing.rows(store, request);
       return rows.ok ? encodePage(rows.value, store, shownIndex) : rows;
     };
-    return ok({ index: listing.index(store), json });
+    return ok({
+      index: listing.index(store),
+      json,
+      ...(isKnown(listing, isVisible, store, request) && { isNew: false }),
+    });
   };
   return answer({ watch: listing.watch(request), find, isSameForAll: listing.isSameForAll }, request, ports);
+}
+
+/**
+ * Whether the caller already has the whole list. The index cannot tell, because it is that of the whole table. A new or
+ * changed row shows in its own index, and a removed one in the number of rows, which the caller sends as `known_rows`.
+ */
+function isKnown<R, S>(
+  { rows, modifyIndexOf }: Listing<R, S>,
+  isVisible: (row: R, store: Store) => boolean,
+  store: Store,
+  request: ApiRequest,
+): boolean {
+  const { minIndex, filter, perPage, nextToken } = request.options;
+  const knownRows = modifyIndexOf && parseUnsigned(request.query("known_rows") ?? "");
+  if (!modifyIndexOf || knownRows === undefined || minIndex === 0 || store.restoration.index > minIndex) return false;
+  if (filter !== "" || perPage > 0 || nextToken !== "") return false;
+  const current = rows(store, request);
+  if (!current.ok) return false;
+  let count = 0;
+  for (const row of current.value) {
+    if (!isVisible(row, store)) continue;
+    if (modifyIndexOf(row, store) > minIndex) return false;
+    count++;
+  }
+  return count === knownRows;
 }
 
 /** Creates a handler that first parses its flags, and refuses the request if that fails. */

@@ -6,7 +6,7 @@ import { encodeJson } from "#core/wire";
 import { checkId, checkIdPrefix, startById } from "../pages.ts";
 import { answer } from "../read.ts";
 import type { ApiRequest } from "../request.ts";
-import { namespaceAt, nodeStub, withJob } from "../stubs.ts";
+import { modifyIndexAt, namespaceAt, nodeStub, withJob } from "../stubs.ts";
 import { slotsFromToken, tokenOf } from "./allocations.ts";
 import { filterOn, type Handler, type Handlers, readList, withFlags } from "./handler.ts";
 
@@ -115,6 +115,7 @@ const allocations: Handler = (request, ports) =>
       stub: (slot, store) => withJob(store, slot),
       // The index is at least 1, because a blocking query with index 0 would not wait for the first allocation.
       index: (store) => Math.max(1, store.tableIndex("allocs")),
+      modifyIndexOf: modifyIndexAt,
     },
     request,
     ports,
