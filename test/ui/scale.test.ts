@@ -129,6 +129,14 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       await shows(page, "499 of 499");
     }));
 
+  test("reads a long list only rarely while it keeps changing", () =>
+    visiting(region.agent.address, async (visitor) => {
+      await shows(await visitor.open("/ui/allocations"), /^10,000$/);
+      const before = await requests("allocations.list");
+      await keepChanging("restless", 48);
+      expect((await requests("allocations.list")) - before).toBeLessThanOrEqual(1);
+    }));
+
   test("is served by an agent without a server, and continues by itself after the server has been away", async () => {
     writeFileSync(
       join(region.folder, "client.hcl"),

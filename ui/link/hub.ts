@@ -1,5 +1,6 @@
 import { CallerQuota } from "#core/api";
 import { failureOf } from "#core/base";
+import { Allowance } from "./allowance.ts";
 import { Channel } from "./channel.ts";
 import type { Answer, Question, Request, ToHub, ToTab } from "./messages.ts";
 import { followQuery } from "./queries.ts";
@@ -29,6 +30,7 @@ interface Tab {
 export class Hub {
   readonly #channel = new Channel((isConnected) => this.#connectionChanged(isConnected));
   readonly #waiting = new CallerQuota(WAITING_MAX);
+  readonly #allowance = new Allowance();
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #tabs = new Map<MessagePort, Tab>();
   #lostAtMs: number | undefined;
@@ -46,6 +48,7 @@ export class Hub {
     if (message.kind === "leaving") return this.#drop(port);
     const tab = this.#tabs.get(port) ?? this.#welcome(port);
     tab.isPresent = true;
+    if (message.kind === "acted") this.#allowance.refill();
     if (message.kind === "request") void this.#request(port, message.id, message.request);
     if (message.kind !== "watch" && message.kind !== "cancel") return;
     const { id } = message;
@@ -95,7 +98,13 @@ export class Hub {
       for (const listener of subscription.listeners) listener(answer);
     };
     const source = question.mode === "events" ? followEvents : question.mode === "growth" ? followGrowth : followQuery;
-    const ports = { channel: this.#channel, waiting: this.#waiting, publish, signal: subscription.ended.signal };
+    const ports = {
+      channel: this.#channel,
+      waiting: this.#waiting,
+      allowance: this.#allowance,
+      publish,
+      signal: subscription.ended.signal,
+    };
     source(question, ports).catch((error: unknown) => publish({ views: [], failure: failureOf(error) }));
     return subscription;
   }

@@ -36,6 +36,11 @@ export class Link {
     return new Promise((resolve) => this.#requests.set(id, resolve));
   }
 
+  /** Tells the hub that the user has changed something, whose effects should show without delay. */
+  acted(): void {
+    this.#tell({ kind: "acted" });
+  }
+
   #received(message: ToTab): void {
     switch (message.kind) {
       case "answer":

@@ -48,7 +48,7 @@ export type ToHub =
   | { readonly kind: "watch"; readonly id: number; readonly question: Question }
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "request"; readonly id: number; readonly request: Request }
-  | { readonly kind: "present" | "leaving" };
+  | { readonly kind: "present" | "leaving" | "acted" };
 
 export type ToTab =
   | { readonly kind: "answer"; readonly id: number; readonly answer: Answer }

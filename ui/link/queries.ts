@@ -1,12 +1,12 @@
 import { type Failure, ok, type Result, slicesOf } from "#core/base";
+import { ANSWER_PAUSE_MS } from "./allowance.ts";
 import type { Answer, Response, View } from "./messages.ts";
 import { CROWDED_PAUSE_MS, currentView, pause, refusalOf, type Source } from "./source.ts";
 
 /** A query returns after this time even without a change, because an answer may also depend on the time. */
 const WAIT = "2m";
-/** The pause after each answer, which bounds the work that a busy region causes. Long answers get a longer one. */
-const ANSWER_PAUSE_MS = 400;
-const CHARACTERS_PER_PAUSE_MS = 2000;
+/** A request costs the agent about as much as this many characters of an answer. */
+const REQUEST_CHARACTERS = 40_000;
 const PERIOD_MS = 10_000;
 const RETRY_MS_MAX = 5000;
 const ROWS_PER_CHUNK = 250;
@@ -34,7 +34,7 @@ interface AllRegionsJson {
 /** Reads an answer, and then again whenever it may have changed. */
 export const followQuery: Source = async (
   { path, token, mode, isMap = false },
-  { channel, waiting, publish, signal },
+  { channel, waiting, allowance, publish, signal },
 ) => {
   const isEverywhere = /[?&]region=\*(?:&|$)/.test(path);
   // The agent answers a query for all regions by sending a second one to itself.
@@ -45,6 +45,7 @@ export const followQuery: Source = async (
     0,
     false,
   ];
+  let owed = 0;
   while (!signal.aborted) {
     const waits: boolean = mode === "live" && last !== undefined && waiting.take("", weight);
     if (mode === "live" && last && !waits) await pause(CROWDED_PAUSE_MS);
@@ -63,6 +64,8 @@ export const followQuery: Source = async (
     }
     const isSame: boolean = read.value.body === last?.body;
     const ignoresIndex = waits && read.value.cursor === last?.cursor && Date.now() - startMs < ANSWER_PAUSE_MS;
+    // The first answer is free, so that opening a page does not delay its first change.
+    if (last) owed += read.value.body.length + weight * REQUEST_CHARACTERS;
     [last, failures] = [read.value, 0];
     if (!isSame) publish((shown = { views: last.views }));
     if (mode === "once") return;
@@ -70,7 +73,9 @@ export const followQuery: Source = async (
     // new index again, and would never get to wait.
     hasHurried = waits && isSame && !hasHurried;
     if (mode === "periodic" || ignoresIndex) await pause(PERIOD_MS);
-    else if (!hasHurried) await pause(ANSWER_PAUSE_MS + last.body.length / CHARACTERS_PER_PAUSE_MS);
+    else if (hasHurried) continue;
+    else await allowance.pay(owed, signal);
+    owed = 0;
   }
 };
 

@@ -1,5 +1,6 @@
 import type { CallerQuota } from "#core/api";
 import { type Failure, failure, type FailureCode } from "#core/base";
+import type { Allowance } from "./allowance.ts";
 import type { Channel } from "./channel.ts";
 import type { Answer, Question, Response, View } from "./messages.ts";
 
@@ -11,6 +12,7 @@ export interface SourcePorts {
   readonly channel: Channel;
   /** Limits the requests that stay open, so that they stay below the agent's limits for one address. */
   readonly waiting: CallerQuota;
+  readonly allowance: Allowance;
   readonly publish: (answer: Answer) => void;
   readonly signal: AbortSignal;
 }

@@ -28,12 +28,13 @@ export class Session {
   /** Sends requests that change nothing, through the shared connection. */
   readonly reads: ApiClient;
   /** Sends each request on its own, and never repeats one. */
-  readonly writes = new ApiClient({ send: (request) => this.#fetch(request) });
+  readonly writes: ApiClient;
 
   constructor(link: Link) {
     this.reads = new ApiClient({
       send: async (request) => responseOf(await link.request({ ...request, token: this.secret.peek() })),
     });
+    this.writes = new ApiClient({ send: (request) => this.#fetch(request).finally(() => link.acted()) });
     // A page that waits in the browser's history may miss a sign-out, so it looks again when it is shown.
     for (const event of ["storage", "pageshow"])
       addEventListener(event, () => (this.secret.value = localStorage.getItem(TOKEN_KEY) ?? ""));
