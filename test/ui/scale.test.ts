@@ -137,6 +137,23 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       expect((await requests("allocations.list")) - before).toBeLessThanOrEqual(1);
     }));
 
+  test("asks nothing for a hidden tab, and catches up when it is shown", () =>
+    visiting(region.agent.address, async (visitor) => {
+      const page = await visitor.open("/ui/jobs");
+      // A browser without a window never hides its tabs.
+      const hide = (value: boolean) =>
+        page.evaluate(`Object.defineProperty(document, "hidden", { value: ${value}, configurable: true });
+          document.dispatchEvent(new Event("visibilitychange"))`);
+      await shows(page, "job-19");
+      await hide(true);
+      await sleep(IDLE_MS + 1000);
+      const before = await requests("jobs.list");
+      await keepChanging("an-unseen-job", 4);
+      expect(await requests("jobs.list")).toBe(before);
+      await hide(false);
+      await shows(page, "an-unseen-job");
+    }));
+
   test("is served by an agent without a server, and continues by itself after the server has been away", async () => {
     writeFileSync(
       join(region.folder, "client.hcl"),

@@ -9,6 +9,8 @@ export class Link {
   readonly #port = hubPort();
   readonly #watches = new Map<number, { readonly question: Question; readonly listener: (answer: Answer) => void }>();
   readonly #requests = new Map<number, (response: Result<Response>) => void>();
+  /** The watches that the hub does not serve while this tab is hidden. */
+  readonly #resting = new Set<number>();
   #lastId = 0;
 
   constructor() {
@@ -16,6 +18,10 @@ export class Link {
     this.#port.start();
     addEventListener("pagehide", () => this.#tell({ kind: "leaving" }));
     addEventListener("pageshow", ({ persisted }) => persisted && this.#watchAgain());
+    document.addEventListener("visibilitychange", () => {
+      if (document.hidden) for (const id of this.#watches.keys()) this.#rest(id);
+      else this.#watchAgain([...this.#resting]);
+    });
   }
 
   /** Calls `listener` with each new answer, until the returned function is called. */
@@ -25,6 +31,7 @@ export class Link {
     this.#tell({ kind: "watch", id, question });
     return () => {
       this.#watches.delete(id);
+      this.#resting.delete(id);
       this.#tell({ kind: "cancel", id });
     };
   }
@@ -44,6 +51,7 @@ export class Link {
   #received(message: ToTab): void {
     switch (message.kind) {
       case "answer":
+        if (document.hidden) this.#rest(message.id);
         return this.#watches.get(message.id)?.listener(message.answer);
       case "response":
         this.#requests.get(message.id)?.(message.response);
@@ -57,8 +65,20 @@ export class Link {
     }
   }
 
-  #watchAgain(): void {
-    for (const [id, { question }] of this.#watches) this.#tell({ kind: "watch", id, question });
+  /** Streams go on, because they would miss what happens in the meantime. */
+  #rest(id: number): void {
+    const mode = this.#watches.get(id)?.question.mode;
+    if (mode !== "live" && mode !== "periodic") return;
+    this.#resting.add(id);
+    this.#tell({ kind: "cancel", id });
+  }
+
+  #watchAgain(ids = [...this.#watches.keys()]): void {
+    for (const id of ids) {
+      const question = this.#watches.get(id)?.question;
+      this.#resting.delete(id);
+      if (question) this.#tell({ kind: "watch", id, question });
+    }
   }
 
   #tell(message: ToHub): void {
