@@ -29,14 +29,36 @@ export async function buildUi(checkout: string, folder: string): Promise<void> {
       assetsInlineLimit: 0,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
-      rolldownOptions,
+      // Each further file of the first view costs a request, and a browser sends only six at once.
+      rolldownOptions: {
+        ...rolldownOptions,
+        output: { codeSplitting: { groups: [{ name: "app", tags: ["$initial"] }] } },
+      },
     },
   });
+  addHeadStart(folder);
   for (const name of readdirSync(join(folder, "assets")).filter((each) => /\.(?:js|css|svg)$/.test(each))) {
     const path = join(folder, "assets", name);
     writeFileSync(`${path}.gz`, gzipSync(readFileSync(path)));
   }
   writeFileSync(stamp, sources);
+}
+
+/**
+ * Lets the page start the shared worker and load its font while the application is still loading. A worker needs about
+ * as long to start and connect as the application does.
+ */
+function addHeadStart(folder: string): void {
+  const [names, page] = [readdirSync(join(folder, "assets")), join(folder, "index.html")];
+  const [worker, font] = [/^worker-.*\.js$/, /\.woff2$/].map((form) => names.find((name) => form.test(name)));
+  if (!worker || !font) throw new Error("the bundle of the web UI lacks its worker or its font");
+  const script = `if (window.SharedWorker) new SharedWorker("/ui/assets/${worker}");\n`;
+  writeFileSync(join(folder, "assets", `start-${worker}`), script);
+  const tags = [
+    `<script async src="/ui/assets/start-${worker}"></script>`,
+    `<link rel="preload" as="font" crossorigin href="/ui/assets/${font}">`,
+  ];
+  writeFileSync(page, readFileSync(page, "utf8").replace("<script", `${tags.join("\n    ")}\n    <script`));
 }
 
 /** Returns a hash of the names, sizes and modification times of the sources. */

@@ -1,5 +1,6 @@
 /** Declares the messages of `/v1/agent/channel`. docs/ui.md describes the protocol. */
 
+export const CHANNEL_PATH = "/v1/agent/channel";
 /** The maximum number of requests that are open on one channel. */
 export const CHANNEL_REQUESTS_MAX = 80;
 /** The interval at which the agent sends `{}`. A browser cannot see pings, so it needs this to notice a dead peer. */

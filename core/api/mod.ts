@@ -5,6 +5,7 @@ export { ALL_REGIONS, AllRegionsAnswer, allRegionsEndpoints, RegionView } from "
 export {
   CHANNEL_HEARTBEAT_MS,
   CHANNEL_ID_BYTES,
+  CHANNEL_PATH,
   CHANNEL_REQUESTS_MAX,
   type ChannelMessage,
   type ChannelRequest,

@@ -1,3 +1,4 @@
+import { CHANNEL_PATH } from "./channel.ts";
 import { type Endpoint, inNamespaceOf, READ } from "./endpoint.ts";
 
 const page = { methods: READ, kind: "local", access: { scope: "none" } } as const;
@@ -13,7 +14,7 @@ export const uiEndpoints = {
   },
   "agent.channel": {
     methods: READ,
-    path: "/v1/agent/channel",
+    path: CHANNEL_PATH,
     kind: "websocket",
     access: { scope: "none" },
     help: "carries many reading requests at once, each of which is checked like any other",

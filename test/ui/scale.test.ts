@@ -60,6 +60,8 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       expect([html, ...assets].reduce((sum, headers) => sum + Number(headers!["content-length"]), 0)).toBeLessThan(
         200_000,
       );
+      expect(loaded.filter((url) => url.endsWith(".js")).length).toBeLessThanOrEqual(3);
+      expect((await (await fetch(worker)).text()).length).toBeLessThan(15_000);
       expect(assets.filter((headers) => !headers["cache-control"]?.includes("immutable"))).toEqual([]);
       expect(html!["content-security-policy"]).toMatch(
         /^default-src 'none'; script-src 'self'; style-src 'self' 'nonce-/,

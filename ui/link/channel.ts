@@ -1,4 +1,4 @@
-import { CHANNEL_HEARTBEAT_MS, CHANNEL_ID_BYTES, type ChannelMessage, endpoints } from "#core/api";
+import { CHANNEL_HEARTBEAT_MS, CHANNEL_ID_BYTES, CHANNEL_PATH, type ChannelMessage } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import type { Request, Response } from "./messages.ts";
 
@@ -24,7 +24,7 @@ export function webSocketUrl(path: string): string {
   return `${location.origin.replace(/^http/, "ws")}${path}`;
 }
 
-/** Sends requests through the agent's channel. It connects when it is first used, and again after a failure. */
+/** Sends requests through the agent's channel. After a failure, it connects again when it is next used. */
 export class Channel {
   readonly #report: (isConnected: boolean) => void;
   readonly #exchanges = new Map<number, Exchange>();
@@ -33,6 +33,11 @@ export class Channel {
 
   constructor(report: (isConnected: boolean) => void) {
     this.#report = report;
+  }
+
+  /** Connects before the first request, while the page is still loading. */
+  prepare(): void {
+    this.#socket ??= this.#connect();
   }
 
   async read(request: Request, signal: AbortSignal): Promise<Result<Response>> {
@@ -59,7 +64,7 @@ export class Channel {
 
   #connect(): Promise<WebSocket | undefined> {
     return new Promise((resolve) => {
-      const socket = new WebSocket(webSocketUrl(endpoints["agent.channel"].path));
+      const socket = new WebSocket(webSocketUrl(CHANNEL_PATH));
       const attempt = new AbortController();
       const lose = (): void => {
         attempt.abort();

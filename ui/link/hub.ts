@@ -36,6 +36,7 @@ export class Hub {
   #lostAtMs: number | undefined;
 
   constructor() {
+    this.#channel.prepare();
     setInterval(() => this.#callRoll(), ROLL_CALL_MS);
   }
 
