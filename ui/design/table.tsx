@@ -37,6 +37,14 @@ export function Table<T>({ label, columns: offered, rows, keyOf }: TableProps<T>
   const visible = useVisibleRows(body, rows.length, ROW_HEIGHT);
   const isLong = rows.length > SHORT_ROWS_MAX;
   const [first, end] = isLong ? visible : [0, rows.length];
+  // Preact skips an element that it has already rendered, so scrolling renders only the rows that come into view.
+  const shown = useMemo(() => ({ rows: new Map<number, ComponentChildren>() }), [sorted, offered]);
+  shown.rows = new Map(
+    sorted.slice(first, end).map((row, offset) => {
+      const at = first + offset;
+      return [at, shown.rows.get(at) ?? <Row key={keyOf(row)} row={row} at={at} columns={columns} />];
+    }),
+  );
   return (
     <div class="table-frame">
       <table class={isLong ? "table long" : "table"} aria-label={label} aria-rowcount={rows.length + 1}>
@@ -49,19 +57,29 @@ export function Table<T>({ label, columns: offered, rows, keyOf }: TableProps<T>
         </thead>
         <tbody ref={body}>
           <Spacer rows={first} />
-          {sorted.slice(first, end).map((row, at) => (
-            <tr key={keyOf(row)} aria-rowindex={first + at + 2}>
-              {columns.map(({ title, isRight, cell, value }) => (
-                <td key={title} class={isRight ? "right" : undefined}>
-                  {(cell ?? value)?.(row)}
-                </td>
-              ))}
-            </tr>
-          ))}
+          {[...shown.rows.values()]}
           <Spacer rows={rows.length - end} />
         </tbody>
       </table>
     </div>
+  );
+}
+
+interface RowProps<T> {
+  readonly row: T;
+  readonly at: number;
+  readonly columns: readonly Column<T>[];
+}
+
+function Row<T>({ row, at, columns }: RowProps<T>) {
+  return (
+    <tr aria-rowindex={at + 2}>
+      {columns.map(({ title, isRight, cell, value }) => (
+        <td key={title} class={isRight ? "right" : undefined}>
+          {(cell ?? value)?.(row)}
+        </td>
+      ))}
+    </tr>
   );
 }
 

@@ -37,20 +37,24 @@ export function allocationReason(allocation: AllocationRow): string {
   return latest?.displayMessage || clientDescription || "Its node has not reported on it yet";
 }
 
-/** Long lists come without the events of tasks, so a visible row that has failed reads them itself. */
 function Reason({ row }: { readonly row: AllocationRow }) {
-  const isSkipped = row.taskStates !== null || !["failed", "unhealthy"].includes(allocationStatus(row));
-  const [whole] = useLive("allocation.read", Allocation, {
-    params: { id: row.id },
-    revision: row.modifyIndex,
-    isSkipped,
-  }).rows;
-  const reason = allocationReason(whole ?? row);
-  return (
+  const reason = allocationReason(row);
+  return reason === "" ? null : (
     <span class="muted" title={reason}>
       {reason}
     </span>
   );
+}
+
+/** Long lists come without the events of tasks, so a visible row that has failed reads them itself. */
+function ReadReason({ row }: { readonly row: AllocationRow }) {
+  const [whole] = useLive("allocation.read", Allocation, { params: { id: row.id }, revision: row.modifyIndex }).rows;
+  return <Reason row={whole ?? row} />;
+}
+
+function reasonCell(row: AllocationRow): ComponentChildren {
+  const lacksEvents = row.taskStates === null && ["failed", "unhealthy"].includes(allocationStatus(row));
+  return lacksEvents ? <ReadReason row={row} /> : <Reason row={row} />;
 }
 
 const NO_ALLOCATIONS = (
@@ -114,7 +118,7 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
           ),
         },
         { title: "Status", width: 13, value: allocationStatus, cell: (row) => <Status word={allocationStatus(row)} /> },
-        { title: "Reason", cell: (row) => <Reason row={row} /> },
+        { title: "Reason", cell: reasonCell },
         of !== "node" && { title: "Version", width: 7, value: ({ jobVersion = 0 }) => jobVersion },
         of !== "node" && {
           title: "Node",
