@@ -11,6 +11,7 @@ const RUNS = 5;
 const TABS = 20;
 const SETTLE_MS = 5000;
 const WATCH_MS = 20_000;
+const CHANGE_MS = 500;
 
 /** Resolves with the time of the first frame after the overview has its data, counted from the end of the page's answer. */
 const FIRST_VIEW = `window.firstView = new Promise((resolve) => new MutationObserver(() => {
@@ -85,7 +86,7 @@ async function scrolling(browser: Browser, { agent }: CrowdedRegion): Promise<bo
   return report({ name: "longest frame while scrolling 10,000 allocations, ms", values, atMost: 50 });
 }
 
-/** Compares the processor time of the agent with and without tabs. */
+/** Compares the processor time of the agent with and without tabs, in an idle region and in one that keeps changing. */
 async function openTabs(browser: Browser, region: CrowdedRegion): Promise<boolean> {
   const percentOfCore = async (): Promise<number> => {
     await sleep(SETTLE_MS);
@@ -93,10 +94,22 @@ async function openTabs(browser: Browser, region: CrowdedRegion): Promise<boolea
     await sleep(WATCH_MS);
     return (100 * sum(used())) / WATCH_MS;
   };
-  const without = await percentOfCore();
+  const whileChanging = async (): Promise<number> => {
+    let changes = 0;
+    const timer = setInterval(() => void region.submit("restless", 1 + (changes++ % 2)), CHANGE_MS);
+    return percentOfCore().finally(() => clearInterval(timer));
+  };
+  const without = { idle: await percentOfCore(), changing: await whileChanging() };
   const visitor = await Visitor.of(browser, region.agent.address);
   const lists = ["", "jobs", "clients", "evaluations"];
   for (let tab = 0; tab < TABS; tab++) await visitor.open(`/ui/${lists[tab] ?? `jobs/job-${tab}@default`}`);
-  const values = [Math.max(0, (await percentOfCore()) - without)];
-  return report({ name: `cost of ${TABS} different open tabs to the agent, % of a core`, values, atMost: 2 });
+  const used = { idle: await percentOfCore(), changing: await whileChanging() };
+  const results = (["idle", "changing"] as const).map((state) =>
+    report({
+      name: `cost of ${TABS} different open tabs to the agent while the region is ${state}, % of a core`,
+      values: [Math.max(0, used[state] - without[state])],
+      atMost: 2,
+    }),
+  );
+  return results.every(Boolean);
 }
