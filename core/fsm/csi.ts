@@ -1,5 +1,5 @@
 import { err, ok, type Result, shortId } from "#core/base";
-import { areRivalClaims, CsiClaim, Evaluation, StoredCsiVolume } from "#core/model";
+import { areRivalClaims, CsiClaim, Evaluation, hasEnded, StoredCsiVolume } from "#core/model";
 import { bool, type DraftFields, type InferFields, list, ref, type Struct, struct, text } from "#core/schema";
 import { csiClaimKey, type Store } from "#core/store";
 import { putEvaluations } from "./apply-evaluations.ts";
@@ -87,7 +87,7 @@ function putVolume(applying: Applying, { volume, evaluations }: CsiVolumePut): R
 function removeVolume({ store }: Applying, { namespace, id, isForced }: CsiVolumeRemove): Result<Outcome> {
   const volume = store.csi.get(namespace, id);
   if (!volume) return unknownCsiVolume(id);
-  const refusal = refuseClaimed(store, volume, ({ allocId }) => !isForced || isLive(store, allocId));
+  const refusal = refuseClaimed(store, volume, (claim) => !isForced || mayHaveTasks(store, claim));
   if (refusal) return refusal;
   store.csi.delete(volume);
   return ok({});
@@ -118,4 +118,12 @@ function putClaim({ store }: Applying, claim: CsiClaim): Result<Outcome> {
 function isLive({ allocations }: Store, allocId: string): boolean {
   const slot = allocations.slotOf(allocId);
   return slot !== undefined && allocations.isLiveAt(slot);
+}
+
+/** Whether the allocation of a claim is supposed to run, or is still stopping on a node that will report its end. */
+function mayHaveTasks({ allocations, nodes }: Store, { allocId, nodeId }: CsiClaim): boolean {
+  const slot = allocations.slotOf(allocId);
+  if (slot === undefined) return false;
+  const isLost = ["down", "disconnected"].includes(nodes.get(nodeId)?.status ?? "down");
+  return allocations.isLiveAt(slot) || (!isLost && !hasEnded(allocations.clientAt(slot)));
 }

@@ -291,6 +291,20 @@ describe("claims", () => {
     });
   });
 
+  test.each(["ended", "lost"])("a forced deregistration waits until a stopping allocation is %s", async (end) => {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    world.run(jobWith("a"));
+    const old = world.live("a");
+    await world.claim("a");
+    world.run(jobWith("a", {}, 1, "2"));
+    const deregister = () => world.csi.volumes.deregister("default", "db", true);
+    expect(await deregister()).toMatchObject({ failure: { hint: expect.stringContaining("which is releasing it") } });
+    if (end === "ended") world.book.report("complete", old);
+    else world.lose("a");
+    expect(await deregister()).toMatchObject({ ok: true });
+  });
+
   test("volumes, claims and plugins survive a snapshot", async () => {
     const world = new World(pluginNode(1), pluginNode(2, { healthy: false }));
     await world.register("db");
