@@ -25,7 +25,7 @@ interface Mount extends Pick<CsiClaim, "allocId" | "volumeId" | "accessMode" | "
 type MountKey = Pick<Mount, "allocId" | "volumeId">;
 
 const keyOf = ({ allocId, volumeId }: MountKey): string => `${allocId} ${volumeId}`;
-const stagingOf = ({ externalId }: Mount): string => join("staging", folderName(externalId));
+const stagingOf = ({ externalId }: Pick<Mount, "externalId">): string => join("staging", folderName(externalId));
 const targetOf = ({ allocId, volumeId }: MountKey): string => join("per-alloc", folderName(allocId, volumeId));
 
 /** Stages and publishes volumes on this node, and undoes that in the opposite order. */
@@ -104,6 +104,23 @@ export class CsiMounts {
     return this.#unmountEach(mounts.reverse());
   }
 
+  /**
+   * Unmounts like `unmountAll`, and then asks the kernel whether the volume of the claim is gone. The records alone
+   * cannot prove that, because the node continues without them if their file is damaged.
+   */
+  async release({ pluginId, externalId }: CSIVolume, { allocId, volumeId }: CsiClaim): Promise<Result<void>> {
+    const unmounted = await this.unmountAll(allocId);
+    if (!unmounted.ok) return unmounted;
+    const mount = { pluginId, externalId, allocId, volumeId };
+    return this.inTurn(mount, async () => {
+      const places = this.#sharing(mount).length === 0 ? [targetOf(mount), stagingOf(mount)] : [targetOf(mount)];
+      const left = places.flatMap((place) => mountsBelow(join(this.folderOf(pluginId), place)));
+      return left.length === 0
+        ? ok(undefined)
+        : err("io", `the node has lost its record of volume ${volumeId}; unmount ${left.join(" and ")} by hand`);
+    });
+  }
+
   unmountEnded(pluginId: string): Promise<Result<void>> {
     return this.#unmountEach(
       [...this.#mounts.values()].filter((mount) => mount.isEnded && mount.pluginId === pluginId),
@@ -159,7 +176,7 @@ export class CsiMounts {
   }
 
   /** Returns the other mounts of the same volume. */
-  #sharing(mount: Mount): Mount[] {
+  #sharing(mount: MountKey & Pick<Mount, "pluginId" | "externalId">): Mount[] {
     return [...this.#mounts.values()].filter(
       (other) =>
         other.pluginId === mount.pluginId && other.externalId === mount.externalId && keyOf(other) !== keyOf(mount),

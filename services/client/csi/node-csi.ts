@@ -113,9 +113,7 @@ export class NodeCsi {
     if (operation === "unmount" && isRunning)
       return err("conflict", "the allocation is still stopping", { hint: "try again in a moment" });
     if (operation === "unmount" || operation === "grow") {
-      const done = await (operation === "grow"
-        ? this.mounts.grow(volume, claim)
-        : this.mounts.unmountAll(claim.allocId));
+      const done = await (operation === "grow" ? this.mounts.grow(volume, claim) : this.mounts.release(volume, claim));
       return done.ok ? ok(empty(CsiAnswer)) : done;
     }
     const answer = await this.mounts.inTurn({ ...volume, externalId: volume.externalId || volume.name }, async () => {
