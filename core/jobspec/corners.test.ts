@@ -127,6 +127,25 @@ describe("validation refuses", () => {
     expect([errors(readers(1, mode)), errors(readers(2, "multi-node-single-writer"))]).toEqual(["", ""]);
   });
 
+  test("two blocks that name one CSI volume and disagree", () => {
+    const modes = ['access_mode = "multi-node-multi-writer"', 'attachment_mode = "file-system"'];
+    const both = (source: string, second: string, first = ""): string =>
+      errors({
+        group:
+          block('volume "a"', 'type = "csi"', 'source = "v"', ...modes, first) +
+          block('volume "b"', 'type = "csi"', `source = "${source}"`, ...modes, second),
+      });
+    const refusal = 'volume "a" names the same CSI volume';
+    expect(both("v", "read_only = true")).toContain(refusal);
+    expect(both("v", 'mount_options { fs_type = "xfs" }')).toContain(refusal);
+    expect(both("v[0]", "read_only = true", "per_alloc = true")).toContain(refusal);
+    expect([both("v", ""), both("w", "read_only = true"), both("v", "read_only = true", "per_alloc = true")]).toEqual([
+      "",
+      "",
+      "",
+    ]);
+  });
+
   test("an affinity weight that would overflow", () => {
     expect(() => draft({ job: "affinity { weight = 300 }" })).toThrow("between -128 and 127");
   });

@@ -60,12 +60,38 @@ function cniFaults({ cni }: NetworkResource): Problems {
 }
 
 export function volumeProblems(group: TaskGroup, jobType: string): Problems {
-  return Object.entries(group.volumes ?? {}).flatMap(([name, volume]) => {
-    const problems = volumeFaults(volume, group, jobType);
+  const blocks = Object.entries(group.volumes ?? {});
+  const csiBlocks = blocks.filter(([, { type }]) => type === "csi");
+  const firstBySource = new Map(csiBlocks.toReversed().map((block) => [sourceKey(block[1]), block]));
+  return blocks.flatMap(([name, volume]) => {
+    const problems = [...volumeFaults(volume, group, jobType), ...sharedClaimFaults(volume, firstBySource)];
     return failed(`Task group volume`, problems).map((text) =>
       text.replace("volume validation", () => `volume validation for ${name}`),
     );
   });
+}
+
+function sourceKey({ source, perAlloc }: Pick<VolumeRequest, "source" | "perAlloc">): string {
+  return `${perAlloc} ${source}`;
+}
+
+/** An allocation has one claim and one mount for each CSI volume, so all blocks that name the volume must agree. */
+function sharedClaimFaults(
+  volume: VolumeRequest,
+  firstBySource: ReadonlyMap<string, readonly [string, VolumeRequest]>,
+): Problems {
+  if (volume.type !== "csi") return [];
+  const termsOf = ({ readOnly, accessMode, attachmentMode, mountOptions }: VolumeRequest): string =>
+    JSON.stringify([readOnly, accessMode, attachmentMode, mountOptions?.fsType ?? "", mountOptions?.mountFlags ?? []]);
+  // The source `data[0]` is also the volume of instance 0 in a `per_alloc` block with the source `data`.
+  const [, stem] = (!volume.perAlloc && /^(.*)\[\d+\]$/.exec(volume.source)) || [];
+  const sources = stem === undefined ? [volume] : [volume, { source: stem, perAlloc: true }];
+  const others = sources.map((source) => firstBySource.get(sourceKey(source)));
+  const [name] = others.find((other) => other && termsOf(other[1]) !== termsOf(volume)) ?? [];
+  if (name === undefined) return [];
+  return [
+    `volume ${quoted(name)} names the same CSI volume, so both need the same read_only, access_mode, attachment_mode and mount_options; to restrict one task, set read_only in its volume_mount`,
+  ];
 }
 
 function volumeFaults(volume: VolumeRequest, group: TaskGroup, jobType: string): Problems {
