@@ -50,14 +50,13 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
   request: MessageInitShape<Input>,
   { timeoutMs = TIMEOUT_MS, hidden = [], tolerated }: CallOptions<Output> = {},
 ): Promise<Result<MessageShape<Output>>> {
+  if (signal.aborted) return stopped(pluginId, name);
   // The plugin can write to the folder. Pinning keeps it from redirecting the agent to another socket with a link.
   const pinned = pinInside(folder, "csi.sock");
-  if (!pinned.ok || signal.aborted) {
-    if (pinned.ok) pinned.value[Symbol.dispose]();
+  if (!pinned.ok)
     return err("unavailable", `plugin ${pluginId} does not listen on its socket csi.sock`, {
       hint: "pass it the value of CSI_ENDPOINT",
     });
-  }
   using socket = pinned.value;
   const client = new Client(`unix:${socket.path}`, credentials.createInsecure(), {
     "grpc.use_local_subchannel_pool": 1,
@@ -82,6 +81,7 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
     },
   ).finally(() => client.close());
   if (answer.value) return ok(answer.value);
+  if (signal.aborted) return stopped(pluginId, name);
   const { code = status.UNKNOWN, details = "" } = answer.error ?? {};
   if (tolerated && code === status[tolerated[0]]) return ok(create(output, tolerated[1]));
   return err(
@@ -91,4 +91,10 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
       hint: `\`drover plugin status ${pluginId}\` lists the allocations whose logs may say more`,
     },
   );
+}
+
+function stopped(pluginId: string, method: string): Result<never> {
+  return err("unavailable", `plugin ${pluginId} has stopped before it answered ${method}`, {
+    hint: `see \`drover plugin status ${pluginId}\``,
+  });
 }
