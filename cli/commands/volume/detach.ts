@@ -1,6 +1,6 @@
-import { err, isUuid, ok, type Result } from "#core/base";
+import { err, isUuid, ok, product, type Result } from "#core/base";
 import { NodeListStub } from "#core/model";
-import { searchablePrefix } from "#cli/render";
+import { canBeginId, searchablePrefix } from "#cli/render";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findCsiVolume } from "./csi.ts";
 
@@ -31,9 +31,12 @@ async function run(context: Context): Promise<number> {
 }
 
 /** A whole id is not looked up, because the node may have been removed. */
-async function findNodeId({ api }: Context, prefix: string): Promise<Result<string>> {
+async function findNodeId({ api, program }: Context, prefix: string): Promise<Result<string>> {
   if (isUuid(prefix)) return ok(prefix);
-  const nodes = await api.list("nodes.list", NodeListStub, { query: { prefix: searchablePrefix(prefix) } });
+  // Nomad's command prints the server's error about a prefix that is not hexadecimal.
+  const asksServer = canBeginId(prefix) || program === product.compatibleName;
+  const query = { prefix: searchablePrefix(prefix) };
+  const nodes = asksServer ? await api.list("nodes.list", NodeListStub, { query }) : ok([]);
   if (!nodes.ok) return nodes;
   const [first, second] = nodes.value.filter(({ id }) => id.startsWith(prefix));
   if (first && !second) return ok(first.id);

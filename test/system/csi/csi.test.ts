@@ -102,6 +102,7 @@ describe.skipIf(!canRun)("a plugin on three nodes", { timeout: 120_000 }, () => 
       new RegExp(`by first/${ID.slice(0, 8)}[^]*drover job stop first`),
     );
     expect(await cli("volume", "delete", "db")).toContain("volume in use: db");
+    expect(await cli("volume", "detach", "db", "zz")).toContain('no node has the prefix "zz"');
     await region.kill(node);
     killStrays(`-root\0${provider.root}`);
     await region.startAgent(node);
