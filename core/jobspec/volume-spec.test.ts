@@ -31,6 +31,13 @@ test.each([
   expect(parseVolumeFile(text, "volume.hcl")).toMatchObject({ failure: { message: expect.stringContaining(reason) } });
 });
 
+test("a file without a type gets no errors about the arguments of CSI volumes", () => {
+  const parsed = parseVolumeFile('id = "data"\nexternal_id = "vol-1"\nsecrets { key = "s" }', "volume.hcl");
+  const message = parsed.ok ? "" : parsed.failure.message;
+  expect(message).toContain('must contain type = "host" or type = "csi"');
+  expect(message).not.toMatch(/external_id|secrets/);
+});
+
 test("a name cannot smuggle a path or a command into a plugin", () => {
   const names = ["data", "data-1.a[12]", "..", "a/b", "-rf", "a b", "$(id)", "a\n", "x".repeat(129)];
   expect(names.filter((name) => volumeSpecFaults(empty(HostVolume, { name })).length === 0)).toEqual([

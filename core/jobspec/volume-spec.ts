@@ -18,6 +18,7 @@ const NAME = /^\w[\w.-]{0,127}(\[\d{1,9}\])?$/;
 const PATH_LENGTH_MAX = 1024;
 const CONSTRAINTS_MAX = 32;
 const CAPABILITIES_MAX = 8;
+const INVALID_TYPE = "Invalid volume type";
 
 const sizeFields: ReadonlyMap<string, string> = new Map([
   ["capacity", "capacityBytes"],
@@ -36,8 +37,7 @@ const volumeFile = block(HostVolume, "id name namespace plugin_id node_id node_p
 });
 
 function finishVolume(draft: Draft, extras: Extras, report: Report): Draft {
-  if (extras["type"] !== "host")
-    report("Invalid volume type", 'The file must contain type = "host" or type = "csi".', "type");
+  if (extras["type"] !== "host") report(INVALID_TYPE, 'The file must contain type = "host" or type = "csi".', "type");
   return { ...draft, ...sizesOf(sizeFields, extras, report), type: extras["type"] };
 }
 
@@ -58,6 +58,9 @@ export function parseVolumeFile(text: string, file: string): Result<VolumeFile> 
   const asHost = decode(volumeFile);
   const isCsi = asHost.draft["type"] === "csi";
   const { draft, diagnostics } = isCsi ? decode(csiVolumeFile) : asHost;
+  // Without a type, the other errors would be about the arguments of a type that the user may not have meant.
+  const wrongType = diagnostics.sorted().find(({ summary }) => summary === INVALID_TYPE);
+  if (wrongType) return err("invalid", renderDiagnostic(wrongType));
   if (diagnostics.hasErrors) return err("invalid", diagnostics.sorted().map(renderDiagnostic).join("\n"));
   return ok(
     isCsi
