@@ -1,4 +1,4 @@
-import { failure, shortId } from "#core/base";
+import { failure, product, shortId } from "#core/base";
 import { HostVolume } from "#core/model";
 import { idShower, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
@@ -21,18 +21,20 @@ export const command: Command = {
 };
 
 async function run(context: Context): Promise<number> {
-  const { args, flags, io } = context;
+  const { args, flags, io, program } = context;
   const path = args[0];
   if (path === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <input>");
   const sent = await sendVolume(context, path, "create");
   if (!sent.ok) return fail(context, "", sent.failure);
-  const { type, volume } = sent.value;
+  const { type, volume, isUpdate } = sent.value;
   if (type === "csi") {
-    io.out(`Created external volume ${volume.externalId} with ID ${volume.id}\n`);
+    // Nomad's command says "Created" in both cases, and scripts may match that.
+    const verb = isUpdate && program !== product.compatibleName ? "Updated" : "Created";
+    io.out(`${verb} external volume ${volume.externalId} with ID ${volume.id}\n`);
     return 0;
   }
-  const { name, id, createIndex } = volume;
-  io.out(`==> ${createIndex === 0 ? "Created" : "Updated"} host volume ${name} with ID ${id}\n`);
+  const { name, id } = volume;
+  io.out(`==> ${isUpdate ? "Updated" : "Created"} host volume ${name} with ID ${id}\n`);
   return flags.bool("detach") ? 0 : monitor(context, volume);
 }
 

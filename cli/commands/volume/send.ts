@@ -9,12 +9,15 @@ export const sendFlags: readonly Flag[] = [
   { name: "policy-override", type: "bool", help: "Has no effect, because admission policies apply only to jobs." },
 ];
 
+/** The volume as the servers have stored it. `isUpdate` says whether `volume create` has changed an existing one. */
+type SentVolume = VolumeFile & { readonly isUpdate: boolean };
+
 /** Reads a volume file, and sends it to the servers. */
 export async function sendVolume(
   context: Context,
   path: string,
   verb: "create" | "register",
-): Promise<Result<VolumeFile>> {
+): Promise<Result<SentVolume>> {
   const text = path === "-" ? ok(await context.io.readAll()) : readFile(path);
   const parsed = text.ok ? parseVolumeFile(text.value, path === "-" ? "stdin" : path) : text;
   if (!parsed.ok) return parsed;
@@ -32,20 +35,20 @@ async function sendHost(
   { api, flags }: Context,
   volume: HostVolume,
   verb: "create" | "register",
-): Promise<Result<VolumeFile>> {
+): Promise<Result<SentVolume>> {
   const body = encodeJson(HostVolumeRequest, { volume, policyOverride: flags.bool("policy-override") });
   const answer = await api.read(`volume.${verb}`, HostVolumeResponse, { body });
-  return answer.ok ? ok({ type: "host", volume: answer.value.volume }) : answer;
+  if (!answer.ok) return answer;
+  return ok({ type: "host", volume: answer.value.volume, isUpdate: answer.value.volume.createIndex !== 0 });
 }
 
-async function sendCsi({ api }: Context, volume: CSIVolume, verb: "create" | "register"): Promise<Result<VolumeFile>> {
+async function sendCsi({ api }: Context, volume: CSIVolume, verb: "create" | "register"): Promise<Result<SentVolume>> {
   const body = encodeJson(CSIVolumes, { volumes: [volume], warnings: "" });
-  const answer = await api.read(`csi.${verb}`, CSIVolumes, {
-    params: { id: volume.id },
-    query: { namespace: volume.namespace || undefined },
-    body,
-  });
-  return answer.ok ? ok({ type: "csi", volume: answer.value.volumes?.[0] ?? volume }) : answer;
+  const target = { params: { id: volume.id }, query: { namespace: volume.namespace || undefined } };
+  // The answer is the same for a new volume and for an updated one.
+  const isUpdate = verb === "create" && (await api.call("csi.read", target)).ok;
+  const answer = await api.read(`csi.${verb}`, CSIVolumes, { ...target, body });
+  return answer.ok ? ok({ type: "csi", volume: answer.value.volumes?.[0] ?? volume, isUpdate }) : answer;
 }
 
 function readFile(path: string): Result<string> {

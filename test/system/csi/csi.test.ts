@@ -89,7 +89,9 @@ describe.skipIf(!canRun)("a plugin on three nodes", { timeout: 120_000 }, () => 
   });
 
   test("a larger capacity expands the volume while it is in use", async () => {
-    await cli("volume", "create", provider.volumeFile("db", 'capacity_min = "16MiB"'));
+    expect(await cli("volume", "create", provider.volumeFile("db", 'capacity_min = "16MiB"'))).toBe(
+      "Updated external volume vol-db with ID db\n",
+    );
     const sizeOf = (device: string): number =>
       Number(execFileSync("blockdev", ["--getsize64", device], { encoding: "utf8" }));
     await until("the device has grown", () => provider.devices.map(sizeOf)[0] === 16 * 2 ** 20);
