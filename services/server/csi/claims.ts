@@ -215,7 +215,10 @@ export class CsiClaims {
       : grown;
   }
 
-  /** Stores the problem of a claim. Numbers are ignored in the comparison, so that a changing request id does not fill the log. */
+  /**
+   * Stores the problem of a claim. The comparison ignores digits and the letters a to f, so that a changing request id,
+   * which is often hexadecimal, does not fill the log.
+   */
   async #noteProblem(claim: CsiClaim, text: string): Promise<void> {
     const problem = text.slice(0, PROBLEM_LENGTH_MAX);
     if (problem.replace(/[\da-f]/g, "") === claim.problem.replace(/[\da-f]/g, "")) return;
