@@ -84,7 +84,7 @@ export class Plugin {
 
   /** Says why there is no connection. */
   get trouble(): string {
-    return `the plugin ${basename(this.launch.program)} does not run: ${this.#reason}`;
+    return `the plugin ${basename(this.launch.program)} is not running: ${this.#reason}`;
   }
 
   /** Waits for the connection. Returns undefined after the timeout, or when the agent stops or `signal` aborts. */
@@ -194,7 +194,10 @@ export class Plugin {
   async #supervise(first: Promise<Result<PluginProcess>>, role: PluginRole): Promise<void> {
     const { timers, logger, closed } = this.context;
     let delayMs = RESTART_FIRST_MS;
-    for (let attempt = await first; ; attempt = await this.#prepare(await this.start(), role)) {
+    let attempt = await first;
+    // The caller of `serve` gives up, because another attempt would get the same configuration.
+    if (!attempt.ok && attempt.failure.code === "invalid") return this.#process?.end();
+    for (; ; attempt = await this.#prepare(await this.start(), role)) {
       if (attempt.ok) {
         const steady = timers.after(STEADY_MS, () => (delayMs = RESTART_FIRST_MS));
         await this.#use(attempt.value, role);

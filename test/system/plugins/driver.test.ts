@@ -208,7 +208,9 @@ suite("a task of a driver plugin", () => {
     renameSync(join(node.plugins, "shell-driver"), join(node.folder, "away"));
     await node.start();
     await until("the driver is unhealthy", async () =>
-      (await node.node()).Drivers["shell"]?.HealthDescription.includes("shell-driver does not run: it cannot be read"),
+      (await node.node()).Drivers["shell"]?.HealthDescription.includes(
+        "shell-driver is not running: it cannot be read",
+      ),
     );
     await node.agent.stop();
     expect((await node.stopTasks()).out).toMatch(/shell-driver may still be running/);
@@ -250,9 +252,9 @@ suite("an agent", () => {
   test("refuses to start if a plugin block does not fit the schema of the plugin", async () => {
     await node.agent.stop();
     node.configure('plugin "boxed" {\nconfig { greting = "hi" }\n}\n');
-    await expect(node.start()).rejects.toThrow(
-      /plugin "boxed" in the agent's configuration: .*did you mean "greeting"/,
-    );
+    const output = await node.start().catch(String);
+    expect(output).toMatch(/plugin "boxed" in the agent's configuration: .*did you mean "greeting"/);
+    expect(output).not.toContain("it is started again");
     await until("no plugin is left", () => node.processesOf("boxed").length === 0);
   });
 });

@@ -84,7 +84,7 @@ test.skipIf(!hasGo())(
     speed = 500;
     process.kill(node.processesOf("shell")[0]!.pid, "SIGSTOP");
     rmSync(join(node.plugins, "shell"));
-    expect((await until("the task counts as lost", () => exit)).unknownCause).toContain("shell does not run");
+    expect((await until("the task counts as lost", () => exit)).unknownCause).toContain("shell is not running");
     expect(lines.join("\n")).toContain("it was killed, because it did not answer its health checks");
     expect([isSame(task), (await driver.fingerprint()).healthy]).toEqual([true, false]);
 
