@@ -36,6 +36,8 @@ const START_CONNECT_MS = 30_000;
 const CALL_CONNECT_MS = 10_000;
 /** When the agent stops, this is the time for starts that are under way, and then for each step of the cleanup. */
 const LEAVE_MS = 1_000;
+/** The time for which the release of an ended task waits for the plugin to remove it. */
+const RELEASE_MS = 60_000;
 const DESCRIPTION = "description";
 /** The node never learns the process of a task, which may not even be on this machine. */
 const STARTED = { ok: true, pid: 0 } as const;
@@ -273,7 +275,11 @@ export class PluginDriver implements Driver, PluginRole {
     this.#runs.delete(runId);
     this.#byTaskId.delete(run.record.taskId);
     const discarded = run.discard();
-    if (run.record.handle === undefined || (run.record.exit && this.#plugin.channel)) await discarded;
+    if (run.record.handle === undefined) return discarded;
+    if (!run.record.exit || !this.#plugin.channel) return;
+    const waiter = new AbortController();
+    void discarded.then(() => waiter.abort());
+    await sleep(this.#context.timers, RELEASE_MS, waiter.signal);
   }
 
   async #withTask<T>(runId: string, use: (channel: Channel, taskId: string) => Promise<Result<T>>): Promise<Result<T>> {

@@ -1,6 +1,6 @@
 import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, type TimerHandle } from "#core/base";
 import type { Exit } from "#core/runner";
 import { removeCgroup } from "#client/cgroup";
 import type { RunWatcher, TaskAddress } from "#client/driver/contract";
@@ -16,9 +16,10 @@ import { type Channel, clipped } from "./channel.ts";
 import type { Plugin } from "./plugin.ts";
 import { Records } from "./records.ts";
 
-/** A task counts as lost when its plugin has been away for this long. It is killed when the plugin returns. */
+/** A task counts as lost when no process of its plugin has taken it over for this long. It is killed when one does. */
 const ABSENCE_MS = 300_000;
 const RETRY_MS = 500;
+const RETRY_LONGEST_MS = 30_000;
 const DESTROY_MS = 60_000;
 
 /** With this record, the next agent or the next process of the plugin can take over a task. */
@@ -54,6 +55,10 @@ export class PluginRun {
   #attaching: Promise<Result<unknown>> | undefined;
   #following: Promise<boolean> | undefined;
   #wantedStop: { readonly signal: string; readonly timeoutMs: number } | undefined;
+  /** Runs while no process of the plugin knows the task, however often the plugin is started meanwhile. */
+  #absence: TimerHandle | undefined;
+  /** The number of recoveries in a row that a running plugin has put off, and its last reason. */
+  #putOff = { count: 0, reason: "" };
   readonly #ended = new AbortController();
 
   constructor(runId: string, record: RunRecord, host: RunHost) {
@@ -118,7 +123,8 @@ export class PluginRun {
   async #follow(): Promise<boolean> {
     const { timers, closed } = this.#host.plugin.context;
     while (this.#record.handle !== undefined && !(await this.#finish()) && !closed.aborted)
-      await sleep(timers, RETRY_MS, closed);
+      await sleep(timers, Math.min(RETRY_MS * (1 + this.#putOff.count), RETRY_LONGEST_MS), closed);
+    this.#endAbsence();
     if (closed.aborted) return false;
     // The exit is reported last, so that the next run finds its log files, ports and names free.
     await this.#clearAway();
@@ -129,10 +135,9 @@ export class PluginRun {
   /** Waits for the exit of the task, and lets the plugin remove it. Returns false if the plugin went away first. */
   async #finish(): Promise<boolean> {
     const { plugin } = this.#host;
-    if (!(await plugin.connected(ABSENCE_MS))) {
-      if (!plugin.context.closed.aborted) await this.#giveUp();
-      return false;
-    }
+    if (this.#channel === undefined || this.#channel.closed.aborted)
+      this.#absence ??= plugin.context.timers.after(ABSENCE_MS, () => void this.#giveUp());
+    if (!(await plugin.connected(ABSENCE_MS))) return false;
     const reached = await this.reach(0);
     const exit = reached.ok ? await this.#awaitExit(reached.value) : reached;
     if (plugin.context.closed.aborted || (!exit.ok && exit.failure.code === "unavailable")) return false;
@@ -156,14 +161,22 @@ export class PluginRun {
     const request = { taskId, handle: fromBinary(TaskHandleSchema, Buffer.from(handle, "base64")) };
     const recovered = await channel.call(Driver.method.recoverTask, request);
     if (recovered.ok) this.#knownTo(channel);
-    // A plugin that is only slow must not make the task count as lost, because it would then run twice.
-    return recovered.ok || recovered.failure.code !== "timeout"
-      ? recovered
-      : err("unavailable", recovered.failure.message);
+    if (recovered.ok || !["timeout", "conflict"].includes(recovered.failure.code)) return recovered;
+    // A plugin that is slow or suggests a retry must not make the task count as lost, because it would then run twice.
+    this.#putOff = { count: this.#putOff.count + 1, reason: recovered.failure.message };
+    return err("unavailable", recovered.failure.message);
+  }
+
+  #endAbsence(): void {
+    this.#absence?.cancel();
+    this.#absence = undefined;
   }
 
   #knownTo(channel: Channel): void {
     this.#channel = channel;
+    this.#putOff = { count: 0, reason: "" };
+    // The exit of a task must also be reported if the plugin crashes whenever it is told to remove the task.
+    if (this.#record.exit === undefined) this.#endAbsence();
     this.#host.attached?.(channel, this.#ended.signal);
     void this.#sendStop(channel);
   }
@@ -192,8 +205,11 @@ export class PluginRun {
 
   /** Reports the task as lost, so that its allocation can end and be replaced. */
   async #giveUp(): Promise<void> {
-    const exit =
-      this.#record.exit ?? this.#unseen(`${this.#host.plugin.trouble}; the task is killed when the plugin returns`);
+    const { channel, trouble, context } = this.#host.plugin;
+    this.#endAbsence();
+    if (context.closed.aborted) return;
+    const cause = channel ? `it has not taken the task over (${this.#putOff.reason || "it keeps ending"})` : trouble;
+    const exit = this.#record.exit ?? this.#unseen(`${cause}; the task is killed when the plugin works again`);
     this.stop("SIGKILL", 0);
     await this.#clearAway();
     this.#report(exit);
