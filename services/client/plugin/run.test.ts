@@ -84,3 +84,15 @@ test("a task that is recovered in time keeps running, and has five minutes again
   await world.time.pass(600_000);
   expect([world.exits, world.calls.filter((name) => name !== "RecoverTask")]).toEqual([[], ["WaitTask", "WaitTask"]]);
 });
+
+test("a task whose exit is never reported ends a minute after its kill timeout, and is destroyed", async () => {
+  const world = new World();
+  void world.run.follow();
+  await world.time.pass(600_000);
+  world.run.stop("SIGTERM", 5_000);
+  await world.time.pass(64_000);
+  expect(world.exits).toEqual([]);
+  await world.time.pass(1_000);
+  expect(world.exits).toMatchObject([{ unknownCause: expect.stringContaining("has not reported the exit") }]);
+  expect(world.calls).toEqual(["RecoverTask", "WaitTask", "StopTask", "DestroyTask"]);
+});

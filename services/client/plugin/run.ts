@@ -21,6 +21,8 @@ const ABSENCE_MS = 300_000;
 const RETRY_MS = 500;
 const RETRY_LONGEST_MS = 30_000;
 const DESTROY_MS = 60_000;
+/** The time that a plugin has to report the exit of a task, after it should have killed the task. */
+const KILLED_MS = 60_000;
 
 /** With this record, the next agent or the next process of the plugin can take over a task. */
 export interface RunRecord {
@@ -60,6 +62,8 @@ export class PluginRun {
   /** The number of recoveries in a row that a running plugin has put off, and its last reason. */
   #putOff = { count: 0, reason: "" };
   readonly #ended = new AbortController();
+  /** Aborts when the exit of a killed task is no longer worth waiting for. */
+  readonly #overdue = new AbortController();
 
   constructor(runId: string, record: RunRecord, host: RunHost) {
     this.#runId = runId;
@@ -149,7 +153,10 @@ export class PluginRun {
   async #awaitExit(channel: Channel): Promise<Result<Exit>> {
     const { taskId, exit } = this.#record;
     if (exit) return ok(exit);
-    const answer = await channel.call(Driver.method.waitTask, { taskId }, { timeoutMs: Infinity });
+    const { signal } = this.#overdue;
+    const answer = await channel.call(Driver.method.waitTask, { taskId }, { timeoutMs: Infinity, signal });
+    if (!answer.ok && signal.aborted)
+      return err("timeout", `it has not reported the exit within ${KILLED_MS / 1000} s of the kill`);
     if (!answer.ok) return answer;
     const { result, err: problem } = answer.value;
     if (problem !== "") return err("io", clipped(problem));
@@ -185,6 +192,9 @@ export class PluginRun {
     if (this.#wantedStop === undefined || this.#ended.signal.aborted) return;
     const { signal, timeoutMs } = this.#wantedStop;
     const request = { taskId: this.#record.taskId, signal, timeout: durationFromMs(Math.ceil(timeoutMs)) };
+    const { timers, closed } = this.#host.plugin.context;
+    const over = AbortSignal.any([this.#ended.signal, closed]);
+    void sleep(timers, timeoutMs + KILLED_MS, over).then(() => this.#overdue.abort());
     const stopped = await channel.call(Driver.method.stopTask, request, { timeoutMs: timeoutMs + DESTROY_MS });
     if (stopped.ok || stopped.failure.code === "unavailable" || this.#ended.signal.aborted) return;
     this.watcher?.noticed(`the plugin could not stop the task: ${stopped.failure.message}`);
