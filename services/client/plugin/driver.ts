@@ -18,7 +18,7 @@ import {
 import { bootId } from "#client/process";
 import { sleep } from "#client/waiting";
 import { Driver as Service } from "#plugin-protocol/driver";
-import { type Channel, clipped } from "./channel.ts";
+import type { Channel } from "./channel.ts";
 import { describeDriver, type DriverDescription, fingerprintOf } from "./description.ts";
 import { execInTask } from "./exec.ts";
 import { PluginNetworks } from "./networks.ts";
@@ -97,7 +97,7 @@ export class PluginDriver implements Driver, PluginRole {
     this.#decoder = undefined;
     this.#descriptions.write(DESCRIPTION, described.value);
     void channel.follow(Service.method.taskEvents, {}, (event) => {
-      if (event.ok) this.#byTaskId.get(event.value.taskId)?.watcher?.noticed(clipped(event.value.message));
+      if (event.ok) this.#byTaskId.get(event.value.taskId)?.notice(event.value.message);
     });
     await firstReport(this.#plugin, (reported) =>
       channel.follow(Service.method.fingerprint, {}, (message) => {

@@ -21,15 +21,29 @@ export function lineReader(receive: (line: string) => void): (chunk: Uint8Array)
  * plugin that logs in a loop would otherwise fill the disk, and keep the agent from sending its heartbeats.
  */
 export function pluginLog(logger: Logger, timers: Timers): (line: string) => void {
+  return rateLimited(
+    { countMax: LINES_PER_SECOND_MAX, periodMs: 1_000 },
+    timers,
+    (line) => logLine(logger, line),
+    (count) => logger.log("warn", `${count} lines were dropped, because the plugin writes too many`),
+  );
+}
+
+/** Returns a function that passes on the first texts of each period. The others are counted when the period ends. */
+export function rateLimited(
+  { countMax, periodMs }: { readonly countMax: number; readonly periodMs: number },
+  timers: Timers,
+  pass: (text: string) => void,
+  dropped: (count: number) => void,
+): (text: string) => void {
   let count = 0;
-  const endSecond = (): void => {
-    if (count > LINES_PER_SECOND_MAX)
-      logger.log("warn", `${count - LINES_PER_SECOND_MAX} lines were dropped, because the plugin writes too many`);
+  const endPeriod = (): void => {
+    if (count > countMax) dropped(count - countMax);
     count = 0;
   };
-  return (line) => {
-    if (count === 0) timers.after(1_000, endSecond);
-    if (++count <= LINES_PER_SECOND_MAX) logLine(logger, line);
+  return (text) => {
+    if (count === 0) timers.after(periodMs, endPeriod);
+    if (++count <= countMax) pass(text);
   };
 }
 

@@ -96,3 +96,11 @@ test("a task whose exit is never reported ends a minute after its kill timeout, 
   expect(world.exits).toMatchObject([{ unknownCause: expect.stringContaining("has not reported the exit") }]);
   expect(world.calls).toEqual(["RecoverTask", "WaitTask", "StopTask", "DestroyTask"]);
 });
+
+test("a flood of events is counted instead of passed on", async () => {
+  const { run, time, events } = new World();
+  for (let count = 1; count <= 500; count++) run.notice(`event ${count}`);
+  await time.pass(10_000);
+  run.notice("later");
+  expect(events.slice(9)).toEqual(["event 10", "490 events were dropped, because the plugin sends too many", "later"]);
+});

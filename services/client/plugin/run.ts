@@ -13,6 +13,7 @@ import {
   TaskHandleSchema,
 } from "#plugin-protocol/driver";
 import { type Channel, clipped } from "./channel.ts";
+import { rateLimited } from "./output.ts";
 import type { Plugin } from "./plugin.ts";
 import { Records } from "./records.ts";
 
@@ -23,6 +24,8 @@ const RETRY_LONGEST_MS = 30_000;
 const DESTROY_MS = 60_000;
 /** The time that a plugin has to report the exit of a task, after it should have killed the task. */
 const KILLED_MS = 60_000;
+/** Each event of a task is written to the disk and sent to the servers. */
+const EVENT_RATE = { countMax: 10, periodMs: 10_000 };
 
 /** With this record, the next agent or the next process of the plugin can take over a task. */
 export interface RunRecord {
@@ -49,6 +52,8 @@ interface RunHost {
 /** Follows one task of a plugin driver until it has ended and is cleaned up, across restarts of the plugin. */
 export class PluginRun {
   watcher: RunWatcher | undefined;
+  /** Passes an event of the plugin on to the watcher, unless there are too many. */
+  readonly notice: (message: string) => void;
   readonly #runId: string;
   readonly #host: RunHost;
   #record: RunRecord;
@@ -69,6 +74,12 @@ export class PluginRun {
     this.#runId = runId;
     this.#record = record;
     this.#host = host;
+    this.notice = rateLimited(
+      EVENT_RATE,
+      host.plugin.context.timers,
+      (message) => this.watcher?.noticed(clipped(message)),
+      (count) => this.watcher?.noticed(`${count} events were dropped, because the plugin sends too many`),
+    );
   }
 
   get record(): RunRecord {
