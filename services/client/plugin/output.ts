@@ -50,11 +50,16 @@ export function rateLimited(
 /** Most plugins write JSON with `@level` and `@message`. */
 function logLine(logger: Logger, line: string): void {
   const { "@level": named, "@message": message, ...others } = entryIn(line);
-  if (typeof message !== "string") return logger.log("info", line);
+  if (typeof message !== "string") return logger.log("info", escaped(line));
   const details = Object.entries(others).flatMap(([key, value]) =>
     key.startsWith("@") ? [] : [`${key}=${JSON.stringify(value)}`],
   );
-  logger.log(LEVELS.find((level) => level === named) ?? "info", [message, ...details].join(" "));
+  logger.log(LEVELS.find((level) => level === named) ?? "info", escaped([message, ...details].join(" ")));
+}
+
+/** Escapes control characters other than tabs, because a line break could forge an entry of the agent's log. */
+function escaped(text: string): string {
+  return text.replace(/[^\P{Cc}\t]/gu, (character) => JSON.stringify(character).slice(1, -1));
 }
 
 function entryIn(line: string): Readonly<Record<string, unknown>> {
