@@ -29,12 +29,16 @@ export async function startPlugins(
   const stateDirectory = join(clientState, STATE_FOLDER);
   const files = programsIn(settings.directory);
   if (!files.ok) return files;
-  warnOfUnusedBlocks(settings, files.value, context.logger);
-  if (files.value.length === 0 && !existsSync(stateDirectory)) return ok(none);
+  if (files.value.length === 0 && !existsSync(stateDirectory)) {
+    warnOfUnusedBlocks(settings, [], context.logger);
+    return ok(none);
+  }
   const { cores, mhz, totalMhz } = measureProcessor();
   const processor = { cores, mhz, totalMhz: fingerprint.cpuTotalComputeMhz || totalMhz };
   const { openPlugins } = await import("#client/plugin");
-  return openPlugins(files.value, { ...settings, processor }, { ...context, stateDirectory });
+  const opened = await openPlugins(files.value, { ...settings, processor }, { ...context, stateDirectory });
+  if (opened.ok) warnOfUnusedBlocks(settings, [...files.value, ...opened.value.namedBlocks], context.logger);
+  return opened;
 }
 
 /** Ends the tasks of plugin drivers while no agent runs, and returns their number. */

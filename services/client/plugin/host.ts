@@ -16,6 +16,8 @@ const PLUGINS_MAX = 64;
 interface OpenPlugins {
   readonly drivers: readonly Driver[];
   readonly deviceSources: readonly DeviceSource[];
+  /** The labels of the `plugin` blocks that apply to a plugin because of its own name, and not that of its file. */
+  readonly namedBlocks: readonly string[];
   /** Waits until the plugins have exited, which they do when `context.closed` aborts. */
   ended(): Promise<unknown>;
 }
@@ -23,6 +25,8 @@ interface OpenPlugins {
 interface Candidate {
   readonly plugin: Plugin;
   readonly started: Result<PluginProcess>;
+  /** The label of the plugin's block. */
+  readonly label: string;
 }
 
 /**
@@ -43,13 +47,36 @@ export async function openPlugins(
   const kill = (): void => plugins.forEach((plugin) => plugin.kill());
   const ended = () => Promise.all(plugins.map((plugin) => plugin.end())).then(() => process.off("exit", kill));
   process.once("exit", kill);
-  const candidates = await Promise.all(plugins.map(async (plugin) => ({ plugin, started: await plugin.start() })));
-  const served = await Promise.all(usable(candidates).map((candidate) => serve(candidate, context)));
+  const candidates = usable(await Promise.all(plugins.map((plugin) => start(plugin, files, settings))));
+  const served = await Promise.all(candidates.map((candidate) => serve(candidate, context)));
   const refused = served.find((role) => !role.ok);
   if (refused) return refused;
   const roles = served.flatMap((role) => (role.ok ? [role.value] : []));
   const drivers = roles.filter((role) => role instanceof PluginDriver);
-  return ok({ drivers, deviceSources: roles.filter((role) => role instanceof PluginDevices), ended });
+  const deviceSources = roles.filter((role) => role instanceof PluginDevices);
+  const namedBlocks = candidates.flatMap(({ plugin, label }) =>
+    label === basename(plugin.launch.program) ? [] : label,
+  );
+  return ok({ drivers, deviceSources, namedBlocks, ended });
+}
+
+/**
+ * Starts a plugin. If a block has the plugin's own name instead of that of its file, the plugin is started again with
+ * that block, because it would otherwise run without the operator's restrictions.
+ */
+async function start(plugin: Plugin, files: readonly string[], { blocks }: PluginSettings): Promise<Candidate> {
+  const started = await plugin.start();
+  const [file, name] = [basename(plugin.launch.program), plugin.identity?.name ?? ""];
+  if (blocks.has(file) || !blocks.has(name) || files.includes(name) || builtInDrivers.includes(name))
+    return { plugin, started, label: file };
+  await plugin.end();
+  plugin.launch = { ...plugin.launch, ...blockOf(blocks, name) };
+  return { plugin, started: await plugin.start(), label: name };
+}
+
+function blockOf(blocks: PluginSettings["blocks"], label: string): Pick<PluginLaunch, "args" | "config"> {
+  const { args = [], config = {} } = blocks.get(label) ?? {};
+  return { args, config: config as PluginLaunch["config"] };
 }
 
 /** Returns the installed plugins, followed by those that were removed while they had tasks. */
@@ -63,8 +90,7 @@ function findPlugins(
   // The first file with a name gets it. A forgotten copy must not displace the file that has the operator's settings.
   const ordered = files.toSorted((left, right) => Number(blocks.has(right)) - Number(blocks.has(left)));
   const plugins = ordered.map((file) => {
-    const { args = [], config = {} } = blocks.get(file) ?? {};
-    const launch = { program: join(directory, file), args, config: config as PluginLaunch["config"], ports, processor };
+    const launch = { program: join(directory, file), ...blockOf(blocks, file), ports, processor };
     return new Plugin(launch, known.get(file)?.identity, context);
   });
   for (const [file, { launch, identity }] of known) {
@@ -93,13 +119,13 @@ function usable(candidates: readonly Candidate[]): Candidate[] {
 }
 
 async function serve(
-  { plugin, started }: Candidate,
+  { plugin, started, label }: Candidate,
   context: DriverContext,
 ): Promise<Result<PluginDriver | PluginDevices>> {
-  const { identity, launch } = plugin;
+  const { identity } = plugin;
   const role =
     identity?.kind === "driver" ? new PluginDriver(identity.name, plugin, context) : new PluginDevices(plugin);
   const first = await plugin.serve(started, role);
   if (first.ok || first.failure.code !== "invalid") return ok(role);
-  return err("invalid", `plugin "${basename(launch.program)}" in the agent's configuration: ${first.failure.message}`);
+  return err("invalid", `plugin "${label}" in the agent's configuration: ${first.failure.message}`);
 }

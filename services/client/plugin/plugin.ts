@@ -57,7 +57,8 @@ export interface PluginRole {
 
 /** Keeps one plugin running: it starts and configures the program, and starts it again whenever it ends. */
 export class Plugin {
-  readonly launch: PluginLaunch;
+  /** A change takes effect at the next `start`. */
+  launch: PluginLaunch;
   readonly context: PluginContext;
   #identity: PluginIdentity | undefined;
   #process: PluginProcess | undefined;

@@ -249,6 +249,17 @@ suite("an agent", () => {
     expect(node.agent.output).toContain('old-copy is not used: shell-driver already provides the driver "shell"');
   });
 
+  test("applies a block that has the name of the plugin instead of that of its file", async () => {
+    await node.agent.stop();
+    node.configure(BLOCKS.replace('"shell-driver" {\n  config {', '"shell" {\n  config {\ngreeting = "restricted"'));
+    await node.start();
+    await until(
+      "the block applies",
+      async () => (await node.node()).Attributes["driver.shell.greeting"] === "restricted",
+    );
+    expect(node.agent.output).not.toContain('plugin "shell" has no effect');
+  });
+
   test("refuses to start if a plugin block does not fit the schema of the plugin", async () => {
     await node.agent.stop();
     node.configure('plugin "boxed" {\nconfig { greting = "hi" }\n}\n');
