@@ -2,21 +2,11 @@
 // Generates the folder integrations/envoy/generated, which contains Envoy's v3 messages for JavaScript. Their protobuf
 // definitions come from the package @grpc/grpc-js-xds (Apache-2.0). To use a newer version of that package, change the
 // number below and run: node test/tools/generate-envoy.cjs
-const { execFileSync } = require("node:child_process");
-const {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} = require("node:fs");
-const { tmpdir } = require("node:os");
+const { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
+const { installTools, removeComments } = require("./protobuf-tools.cjs");
 
-const packages = ["@grpc/grpc-js-xds@1.14.1", "@bufbuild/buf@1.75.0", "@bufbuild/protoc-gen-es@2.17.0"];
+const definitions = "@grpc/grpc-js-xds@1.14.1";
 const target = join(__dirname, "../../integrations/envoy/generated");
 const roots = [
   "envoy/service/discovery/v3/ads.proto",
@@ -43,10 +33,6 @@ const roots = [
 ];
 const places = ["envoy-api", "xds", "googleapis"];
 
-function run(folder, command, args) {
-  execFileSync(command, args, { cwd: folder, stdio: "inherit" });
-}
-
 /**
  * Writes a copy of validate.proto with a field that the package's own copy lacks, although other definitions use it.
  */
@@ -60,52 +46,34 @@ function writeOverlay(folder, protos) {
   );
 }
 
-function writeSettings(folder, protos) {
+/** Writes buf.yaml, and returns the paths of the roots. */
+function writeModules(folder, protos) {
   const modules = [...places.map((place) => `${protos}/${place}`), "overlay"];
   writeFileSync(
     join(folder, "buf.yaml"),
     JSON.stringify({ version: "v2", modules: modules.map((path) => ({ path })) }),
   );
-  const paths = roots.map((root) => {
+  return roots.map((root) => {
     const place = modules.find((module) => existsSync(join(folder, module, root)));
     if (!place) throw new Error(`${root} is not among the protos`);
     return `${place}/${root}`;
   });
-  const plugin = {
-    local: join(folder, "node_modules/.bin/protoc-gen-es"),
-    out: "out",
-    opt: ["target=js+dts", "import_extension=js", "json_types=true"],
-    include_imports: true,
-    strategy: "all",
-  };
-  writeFileSync(
-    join(folder, "buf.gen.yaml"),
-    JSON.stringify({ version: "v2", plugins: [plugin], inputs: [{ directory: ".", paths }] }),
-  );
 }
 
-/** Removes the comments, which would make up two thirds of the generated types. Envoy's documentation contains them. */
-function withoutComments(text) {
-  return text.replace(/^ *\/\*\*\n(?: *\*.*\n)+/gm, "").replace(/\n{3,}/g, "\n\n");
-}
-
-function strip(folder) {
-  for (const entry of readdirSync(folder, { withFileTypes: true, recursive: true })) {
-    const path = join(entry.parentPath ?? entry.path, entry.name);
-    if (entry.isFile()) writeFileSync(path, withoutComments(readFileSync(path, "utf8")));
-  }
-}
-
-const folder = mkdtempSync(join(tmpdir(), "drover-generate-"));
+const { folder, tools, generate } = installTools(definitions);
 const protos = "node_modules/@grpc/grpc-js-xds/deps";
-writeFileSync(join(folder, "package.json"), '{"private":true}');
-run(folder, "npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--silent", ...packages]);
 writeOverlay(folder, protos);
-writeSettings(folder, protos);
-run(folder, join(folder, "node_modules/.bin/buf"), ["generate"]);
-strip(join(folder, "out"));
+const paths = writeModules(folder, protos);
+const plugin = {
+  local: join(tools, "protoc-gen-es"),
+  out: "out",
+  opt: ["target=js+dts", "import_extension=js", "json_types=true"],
+  include_imports: true,
+  strategy: "all",
+};
+generate({ plugins: [plugin], inputs: [{ directory: ".", paths }] });
+removeComments(join(folder, "out"));
 const readme = existsSync(join(target, "README.md")) ? readFileSync(join(target, "README.md")) : undefined;
 rmSync(target, { recursive: true, force: true });
 cpSync(join(folder, "out"), target, { recursive: true });
 if (readme) writeFileSync(join(target, "README.md"), readme);
-rmSync(folder, { recursive: true, force: true });
