@@ -106,7 +106,10 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       const pages = [];
       for (const path of paths) pages.push(await visitor.open(path));
       for (const page of pages) await shows(page, /Submitted|Recent changes|Groups/);
-      await until("the tabs are idle", async () => (await requests()) === (await sleep(IDLE_MS).then(() => requests())));
+      await until(
+        "the tabs are idle",
+        async () => (await requests()) === (await sleep(IDLE_MS).then(() => requests())),
+      );
       // Connections that have only loaded files stay open for a while too, but receive nothing more.
       const before = connections();
       for (let at = 4; at < 20; at++) await region.submit(`tab-${at}`, 1);

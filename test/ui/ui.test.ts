@@ -233,6 +233,17 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
     expect([page.url(), await page.evaluate("history.length")]).toEqual([`${world.eu.agent.address}/ui/`, 2]);
   });
 
+  test("asks before a link replaces the token of a user who is signed in", async () => {
+    const page = await open("/ui/", world.federation.token);
+    const asked = page.waitForEvent("dialog");
+    const arrived = page.goto("/ui/?ott=of-somebody-else");
+    const dialog = await asked;
+    expect(dialog.message()).toContain("You are already signed in.");
+    await Promise.all([dialog.dismiss(), arrived]);
+    await shows(page, "Token deploy-bot");
+    expect(page.url()).toBe(`${world.eu.agent.address}/ui/`);
+  });
+
   test("signs in at an OIDC provider, and returns to the page", async () => {
     const [provider, redirect] = [new IdentityProvider(folder), `${world.eu.agent.address}/ui/settings/tokens`];
     await provider.start([{ client_id: "ui", token_endpoint_auth_method: "none", redirect_uris: [redirect] }]);

@@ -41,10 +41,16 @@ export async function finishSignIn(app: App): Promise<void> {
   if (!query.has("ott") && !isCallback) return;
   if (isCallback) history.replaceState(null, "", SIGN_IN_PATH);
   router.set({ ott: "" });
+  if (!isCallback && !mayReplaceToken(app)) return;
   const secret = await (isCallback ? completeOidc(app, query) : exchange(app, query.get("ott") ?? ""));
   if (secret.ok) return session.use(secret.value);
   signInFailure.value = secret.failure;
   router.go(SIGN_IN_PATH);
+}
+
+/** Anyone can send a link with a one-time token, and the user would then work under the sender's name without noticing. */
+function mayReplaceToken({ session }: App): boolean {
+  return session.secret.peek() === "" || confirm("You are already signed in. Use the token of this link instead?");
 }
 
 async function exchange(app: App, OneTimeSecretID: string): Promise<Result<string>> {
