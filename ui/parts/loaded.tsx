@@ -134,7 +134,11 @@ export function List<T>({ live, empty, tools, parameter = "search", preview, ...
         <>
           {tools}
           {table.rows.length > 0 && (
-            <Search label={`Filter ${table.label.toLowerCase()}`} value={search} change={setSearch} />
+            <Search
+              label={`Filter ${table.label.replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase())}`}
+              value={search}
+              change={setSearch}
+            />
           )}
         </>
       }
