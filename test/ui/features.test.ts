@@ -70,9 +70,11 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     expect(await page.getByRole("main").getByRole("button").allInnerTexts()).toEqual([]);
     await page.goto("/ui/jobs/web@default");
     await federation.cut("us");
-    await showsRow(page, /^us Unreachable .*last report was: Deployment is pending/).finally(() =>
-      federation.heal("us"),
-    );
+    try {
+      await showsRow(page, /^us Unreachable .*last report was: Deployment is pending/);
+    } finally {
+      await federation.heal("us");
+    }
   });
 
   test("dispatches a job with a payload, and downloads a file of the launch", async () => {
