@@ -217,6 +217,10 @@ test("commands show all regions", async () => {
 });
 
 test("a region that is cut off works alone, remembers the others after a restart, and returns", async () => {
+  // A later test needs an overview of ap that includes the jobs registered so far. A leader reuses its overview for a
+  // while, so restart ap to discard the old one before the new server of eu can fetch it.
+  await federation.restart("ap");
+  await until("us reaches ap again", async () => (await us.send("/v1/jobs?region=ap")).ok);
   await federation.cut("eu");
   await federation.restart("eu");
   expect(await eu.call("/v1/regions")).toEqual(["ap", "eu", "us"]);
@@ -224,9 +228,6 @@ test("a region that is cut off works alone, remembers the others after a restart
   for (const answer of [await us.send("/v1/jobs?region=eu"), await eu.send("/v1/jobs?region=us", idleJob("lost"))])
     expect([answer.status, await answer.text()]).toEqual([500, "No path to region"]);
   expect(await jobsOf(us, "?region=ap")).toContain("by-body");
-  // A later test needs an overview of ap that includes the jobs registered so far. A leader reuses its overview for a
-  // while, so restart ap to discard the old one.
-  await federation.restart("ap");
   await federation.heal("eu");
   expect(await jobsOf(us, "?region=eu")).toContain("alone");
   await until("all servers are alive", async () => {
