@@ -31,7 +31,7 @@ const onlyIf = (isAllowed: boolean, choices: Choices = [1]): Choices => (isAllow
 const without = (names: string): Variant => Object.fromEntries(names.split(" ").map((name) => [name, []]));
 
 const attribute = ["${attr.kernel.name}", "${node.datacenter}"];
-const deviceAttribute = ["${device.model}", "${device.ids}", "${device.attr.memory}"];
+const deviceAttribute = ["${device.model}", "${device.vendor}", "${device.attr.memory}"];
 const signal = ["SIGHUP", "sigusr1"];
 const comparisons: Variant[] = [
   { "operator?": ["=", "!=", ">="], value: ["linux", "dc1"] },
