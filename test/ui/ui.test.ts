@@ -236,11 +236,11 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
   test("asks before a link replaces the token of a user who is signed in", async () => {
     const page = await open("/ui/", world.federation.token);
     const asked = page.waitForEvent("dialog");
-    const arrived = page.goto("/ui/?ott=of-somebody-else");
-    const dialog = await asked;
-    expect(dialog.message()).toContain("You are already signed in.");
-    await Promise.all([dialog.dismiss(), arrived]);
+    await page.goto("/ui/?ott=of-somebody-else");
+    expect((await asked).message()).toContain("You are already signed in.");
     await shows(page, "Token deploy-bot");
+    // The visitor declines every dialog, and notes it as an error.
+    expect(visitors.at(-1)!.errors.splice(0)).toEqual(["a script opened a dialog"]);
     expect(page.url()).toBe(`${world.eu.agent.address}/ui/`);
   });
 
