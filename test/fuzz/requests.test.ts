@@ -13,6 +13,7 @@ test.each([
 ])("generated requests cause no fault in a server %s access control", (_, seed, reached) => {
   const args = [join(checkout, "dist/test/fuzz/main.js"), "requests", `--count=${REQUESTS}`, `--seed=${seed}`];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  expect(status, stdout + stderr).toBe(0);
+  // A long message is cut off, so the counts of the endpoints must not come before the findings.
+  expect(status, stdout.replace(/^\S+ +(?:left|\d{3}):\d.*\n/gm, "") + stderr).toBe(0);
   for (const endpoint of reached) expect(stdout).toMatch(new RegExp(`^${endpoint} .* 200:`, "m"));
 });
