@@ -138,7 +138,7 @@ export class Matrix {
   #expected({ agent, caller, row }: Cell): Outcome {
     // The socket of a task requires a token for every endpoint, even without access control.
     if (agent === "task" && caller.name === "no token") return "denied";
-    if (agent === "task" && row.path === "/v1/agent/channel") return "denied";
+    if (agent === "task" && row.path.startsWith("/v1/agent/channel")) return "denied";
     if (!this.#region.hasAccessControl && !isForNodes(row)) return aclRows.includes(row) ? "disabled" : "allowed";
     return isAllowed(caller, row) ? "allowed" : "denied";
   }
