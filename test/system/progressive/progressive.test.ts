@@ -74,7 +74,8 @@ describe.skipIf(!component("envoy") || !component("consul"))("progressive deploy
   async function rollBack(provider: MeshProvider, { flaw, perSecond, reason }: (typeof flaws)[number]): Promise<void> {
     const name = `${flaw}-${provider}`;
     await withLoad(name, perSecond, async () => {
-      const settings = `${TIMES}\nsteps = [50, 100]`;
+      // Envoy updates its latency histograms every five seconds, so a shorter interval may see no new latencies.
+      const settings = 'interval = "6s"\nwarm_up = "0s"\nsteps = [50, 100]';
       await region.submit(name, provider, { text: "v1", flaw, latencyMs: latencyOf(name), settings });
       const { StatusDescription } = await region.ended(name, 1);
       expect(StatusDescription).toMatch(reason);
