@@ -1,6 +1,6 @@
 /** An agent encodes and sends about this many characters a second with 1.5 % of a core. */
 const CHARACTERS_PER_SECOND = 120_000;
-/** What is not used is saved up to this amount, so that even a long list shows an occasional change at once. */
+/** The allowance saves up to this many unused characters, so that even a long list shows a rare change at once. */
 const SAVED_MAX = 4_000_000;
 /** The shortest pause after an answer. */
 export const ANSWER_PAUSE_MS = 400;

@@ -69,7 +69,8 @@ export class NodeCsi {
     const pluginId = task.config.id;
     mkdirSync(this.folder, { recursive: true, mode: 0o700 });
     for (const folder of [task.socketFolder, this.mounts.folderOf(pluginId)]) mkdirSync(folder, { recursive: true });
-    // A container may run as any user. The folder above keeps the users of the node out.
+    // The user of a plugin's container is unknown, so the socket's folder is open to everyone. A private parent folder
+    // keeps the other users of the node out.
     chmodSync(task.socketFolder, 0o777);
     return this.#plugins.watch({ ...task, onHealthy: () => void this.mounts.unmountEnded(pluginId) });
   }

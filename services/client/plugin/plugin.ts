@@ -164,7 +164,7 @@ export class Plugin {
     const configured = await this.#configure(channel);
     const prepared = configured.ok ? await role.prepare(channel) : configured;
     if (!prepared.ok) return prepared;
-    // Those who wait must not be woken for a process that has already ended, because they would give up their tasks.
+    // The callers of `connected` must keep waiting if the process has already ended, or they would give up their tasks.
     if (channel.closed.aborted) return err("unavailable", await started.value.ended);
     const { kind, name, version } = this.#identity as PluginIdentity;
     this.context.logger.log("info", `the ${kind} plugin ${name} has started`, { version });
