@@ -52,4 +52,5 @@ export { REDACTED, Secret } from "./secret.ts";
 export { Semaphore } from "./semaphore.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
 export { sortedLazily } from "./sorted-lazily.ts";
+export { withEllipsis } from "./ellipsis.ts";
 export { shellWord } from "./shell-word.ts";

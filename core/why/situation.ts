@@ -1,4 +1,4 @@
-import { shortId } from "#core/base";
+import { shortId, withEllipsis } from "#core/base";
 import type { Job, Node, TaskGroup } from "#core/model";
 import type { Decision } from "#core/scheduler";
 import type { Store } from "#core/store";
@@ -46,7 +46,7 @@ export function placeableIn({ groups, decision }: Situation): number {
 
 /** Truncates a string from a job or node, to limit the size of answers. */
 export function clipped(text: string): string {
-  return text.length <= TEXT_LENGTH_MAX ? text : `${text.slice(0, TEXT_LENGTH_MAX)}…`;
+  return withEllipsis(text, TEXT_LENGTH_MAX);
 }
 
 /** Formats a number of allocations, such as `3 allocations` or `1 allocation`. */

@@ -1,3 +1,4 @@
+import { withEllipsis } from "#core/base";
 import type { Session } from "../session/session.ts";
 import { placeOf, TemplateFault } from "../syntax/fault.ts";
 import { type AnyNode, printNode } from "../syntax/node.ts";
@@ -35,7 +36,7 @@ export class Run {
   fail(message: string, hint?: string): never {
     const { line, column } = placeOf(this.source, this.node.position);
     const node = printNode(this.node);
-    const shown = node.length > NODE_SHOWN_MAX ? `${node.slice(0, NODE_SHOWN_MAX)}…` : node;
+    const shown = withEllipsis(node, NODE_SHOWN_MAX);
     const where = `template: :${line}:${column}: executing ${JSON.stringify(this.template)} at <${shown}>`;
     throw new TemplateFault("execute", `${where}: ${message}`, this.node.position, hint);
   }

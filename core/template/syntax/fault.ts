@@ -1,4 +1,4 @@
-import type { Failure } from "#core/base";
+import { type Failure, withEllipsis } from "#core/base";
 import { byteLength } from "../values/bytes.ts";
 
 const MESSAGE_MAX = 2000;
@@ -52,7 +52,7 @@ export function failureOfFault(fault: TemplateFault, source: string, file: strin
   const message = `${file}: ${fault.class}: ${fault.message}`;
   return {
     code: "invalid",
-    message: message.length > MESSAGE_MAX ? `${message.slice(0, MESSAGE_MAX)}…` : message,
+    message: withEllipsis(message, MESSAGE_MAX),
     place: { file, line, column: column + 1 },
     hint: fault.hint,
   };

@@ -1,4 +1,4 @@
-import type { TimerHandle } from "#core/base";
+import { type TimerHandle, withEllipsis } from "#core/base";
 import { afterAnswer, type Check, type CheckState, isRestartDue, newCheckState, nextCheckMs } from "#core/discovery";
 import type { CheckResult } from "#core/model";
 import type { ChecksHealth } from "#core/runner";
@@ -104,7 +104,7 @@ const ANSWER_LENGTH = 200;
 /** Shortens the answer of a check to a single line, because it may be a whole page. */
 function answerOf({ statusCode, output }: CheckState): string {
   const line = output.replace(/\s+/g, " ").trim();
-  const text = line.length > ANSWER_LENGTH ? `${line.slice(0, ANSWER_LENGTH)}…` : line;
+  const text = withEllipsis(line, ANSWER_LENGTH);
   return statusCode === 0 ? text : `${statusCode} ${text}`.trim();
 }
 

@@ -9,7 +9,7 @@ import {
 } from "@bufbuild/protobuf";
 import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { err, type FailureCode, ok, type Result, type Timers } from "#core/base";
+import { err, type FailureCode, ok, type Result, type Timers, withEllipsis } from "#core/base";
 import { sleep } from "#client/waiting";
 import { StatusSchema } from "#plugin-protocol/control";
 import { Health, HealthCheckResponse_ServingStatus as Serving } from "#plugin-protocol/health";
@@ -175,5 +175,5 @@ function isRecoverable(metadata: Metadata | undefined): boolean {
 
 /** Shortens a text of a plugin before it is sent to the servers. */
 export function clipped(text: string): string {
-  return text.length > REASON_LENGTH_MAX ? `${text.slice(0, REASON_LENGTH_MAX)}…` : text;
+  return withEllipsis(text, REASON_LENGTH_MAX);
 }

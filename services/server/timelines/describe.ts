@@ -1,4 +1,4 @@
-import { shortId } from "#core/base";
+import { shortId, withEllipsis } from "#core/base";
 import {
   type Allocation,
   type Deployment,
@@ -21,7 +21,7 @@ export function timelineEvent(timeMs: number, type: string, subject: string, mes
 }
 
 function shortened(text: string): string {
-  return text.length > MESSAGE_LENGTH_MAX ? `${text.slice(0, MESSAGE_LENGTH_MAX)}…` : text;
+  return withEllipsis(text, MESSAGE_LENGTH_MAX);
 }
 
 /** Returns the timeline of a deployment. It contains only the events that are new compared with `earlier`. */
