@@ -12,12 +12,11 @@ const SLOW_TESTS =
  */
 const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
 
-const conditions = ["source", "node", "import", "module", "default"];
+const compiled = ["node", "import", "module", "default"];
+const sources = ["source", ...compiled];
 
 /** The unit tests of a thread share their modules, which saves time. All other tests start real processes. */
 export default defineConfig({
-  resolve: { conditions },
-  ssr: { resolve: { conditions } },
   test: {
     reporters: ["./test/tools/closing-line-reporter.ts"],
     pool: "threads",
@@ -25,6 +24,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        ...resolving(sources),
         test: {
           name: "unit",
           isolate: false,
@@ -48,12 +48,21 @@ export default defineConfig({
   },
 });
 
-/** Returns a project for tests that start real processes. Its files run one after the other. */
+function resolving(conditions: string[]): TestProjectInlineConfiguration {
+  return { resolve: { conditions }, ssr: { resolve: { conditions } } };
+}
+
+/**
+ * Returns a project for tests that start real processes. Its files run one after the other. They need a build anyway,
+ * so Node loads the compiled modules directly, which is much faster than transforming their sources for each file.
+ */
 function processes(name: string, files: string[], except: string[] = []): TestProjectInlineConfiguration {
   return {
     extends: true,
+    ...resolving(compiled),
     test: {
       name,
+      server: { deps: { external: [new RegExp(`^${import.meta.dirname}/dist/`)] } },
       pool: "forks",
       include: files,
       exclude: ["**/node_modules/**", "dist/**", ...except],

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { checkout } from "./checkout.ts";
 
-const shared = process.env["DROVER_SHARED"] ?? join(import.meta.dirname, "../../../shared");
+const shared = process.env["DROVER_SHARED"] ?? join(checkout, "../shared");
 
 /** Returns the folder that holds a set of recorded answers. */
 export function conformanceFolder(name: string): string {
