@@ -18,19 +18,7 @@ const KNOWN_FAILURE_WAIT_MS = 3000;
 const COMMAND_MS = 60_000;
 
 /** Runs a transcript against a new agent, up to the first step that differs. */
-export function runTranscript(name: string, expected: number): Promise<CaseResult> {
-  return withRun(name, expected, (run) => run.run());
-}
-
-/**
- * Runs a transcript up to the last command that `isJudged` selects, and counts only the selected commands. The result
- * describes the first of them whose output differs.
- */
-export function judgeCommands(name: string, isJudged: (command: string) => boolean): Promise<CaseResult> {
-  return withRun(name, 0, (run) => run.judge(isJudged));
-}
-
-async function withRun(name: string, expected: number, play: (run: Run) => Promise<CaseResult>): Promise<CaseResult> {
+export async function runTranscript(name: string, expected: number): Promise<CaseResult> {
   const transcript = parseTranscript(readFileSync(join(conformanceFolder("cli"), `${name}.txt`), "utf8"));
   const total = transcript.items.length;
   const agent = transcript.withoutAgent
@@ -40,7 +28,7 @@ async function withRun(name: string, expected: number, play: (run: Run) => Promi
     return { passed: 0, total, failure: `agent: ${agent.split("\n").slice(0, 3).join(" ")}` };
   const folder = mkdtempSync(join(tmpdir(), "drover-transcript-"));
   try {
-    return await play(new Run(name, transcript, folder, agent?.address ?? NOBODY, expected));
+    return await new Run(name, transcript, folder, agent?.address ?? NOBODY, expected).run();
   } finally {
     await agent?.stop();
     rmSync(folder, { recursive: true, force: true });
@@ -90,23 +78,6 @@ class Run {
       if (failure !== undefined && !isGap) return { passed, total, failure };
     }
     return { passed: total - this.#missed.length, total, failure: describeGaps(this.#missed) };
-  }
-
-  async judge(isJudged: (command: string) => boolean): Promise<CaseResult> {
-    let [passed, total] = [0, 0];
-    let failure: string | undefined;
-    let hasDiverged = false;
-    const { items } = this.#transcript;
-    const last = items.findLastIndex((item) => item.kind === "command" && isJudged(item.command));
-    for (const item of items.slice(0, last + 1)) {
-      const found = await this.#item(item, hasDiverged);
-      if (found !== undefined) hasDiverged = true;
-      if (item.kind !== "command" || !isJudged(item.command)) continue;
-      total += 1;
-      passed += found === undefined ? 1 : 0;
-      failure ??= found;
-    }
-    return { passed, total, failure };
   }
 
   #item(item: TranscriptItem, isKnownToFail: boolean): Promise<string | undefined> {
