@@ -34,7 +34,7 @@ export default defineConfig({
             "services/**/*.test.ts",
             "integrations/**/*.test.ts",
             "cli/**/*.test.ts",
-            "test/{tidy,sim,support,fixtures,tools,fuzz}/**/*.test.ts",
+            "test/{tidy,sim,support,models,fixtures,tools,fuzz}/**/*.test.ts",
           ],
           exclude: ["**/node_modules/**", "dist/**", SLOW_TESTS],
           testTimeout: 30_000,

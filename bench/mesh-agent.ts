@@ -9,7 +9,7 @@ import { createLogger, systemClock, systemTimers } from "#cli/platform";
 import { AdmissionQueue, Encoder, type Resource } from "#integrations/envoy";
 import type { MeshSource } from "#mesh/source";
 import { WorkloadProxy } from "#mesh/workload";
-import { NativeRegion, sampleSidecar } from "#test/support";
+import { NativeRegion, sampleSidecar } from "#test/models";
 import type { Report } from "./mesh-client.ts";
 import { reportAgainstFanOut, reportChanges, timeRuns } from "./mesh-fan-out.ts";
 import { neededBytes, SimulatedProxies } from "./mesh-proxies.ts";

@@ -1,7 +1,7 @@
 import type { Job } from "#core/model";
 import { checkPlan } from "#core/pipeline";
 import { computedClassOf, type Decision } from "#core/scheduler";
-import type { RegionBook } from "#test/support";
+import type { RegionBook } from "#test/models";
 import { cpuSeconds, report } from "../ratio.ts";
 import { decide, fillerOf, jobOf, NODE_SIZE, nodeOf, regionOf, run, spreadOver, verify } from "./region.ts";
 import { scanSeconds } from "./table-scan.ts";

@@ -12,7 +12,7 @@ import {
   sampleJob,
   sampleNode,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 /** The CPU of each node in MHz, and also its memory in MiB. */
 export const NODE_SIZE = 32_000;

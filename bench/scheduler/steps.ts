@@ -3,7 +3,7 @@ import { BlockedEvaluations, checkPlanInSteps } from "#core/pipeline";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { type Store, UsageChanges } from "#core/store";
-import type { RegionBook } from "#test/support";
+import type { RegionBook } from "#test/models";
 import { report } from "../ratio.ts";
 import {
   decide,

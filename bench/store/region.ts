@@ -7,7 +7,7 @@ import { empty } from "#core/schema";
 import { Store } from "#core/store";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { startedTaskDetails } from "#test/clients";
-import { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 export const ALLOCATIONS_PER_JOB = 1000;
 const ALLOCATIONS_PER_NODE = 330;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Logger } from "#core/base";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 import { LeaderPart } from "./leader-part.ts";
 
 const logger: Logger = { log: () => undefined, child: () => logger };

@@ -6,7 +6,7 @@ import { Store } from "#core/store";
 import { createTelemetry } from "#core/telemetry";
 import { systemClock, systemRandom } from "#cli/platform";
 import { regionGauges } from "#server/telemetry";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { MetricsPage } from "./metrics.ts";
 
 const JOBS = 10_000;

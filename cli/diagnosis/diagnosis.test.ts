@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { orThrow, type Result } from "#core/base";
 import type { NodeAnswer } from "#core/rpc";
-import { ManualLeader } from "#test/support";
+import { ManualLeader } from "#test/models";
 import { AgentLog } from "./agent-log.ts";
 import { type DiagnosisOptions, diagnosisOf } from "./diagnosis.ts";
 import { LogFile } from "./log-file.ts";

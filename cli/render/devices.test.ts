@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readAllocation } from "#core/store";
-import { deviceRequest, nodeWithDevices, regionBook, sampleGpus, sizedJob } from "#test/support";
+import { deviceRequest, nodeWithDevices, regionBook, sampleGpus, sizedJob } from "#test/models";
 import { deviceStatsParts, deviceSummaryParts, nodeDeviceParts, taskDeviceParts } from "./devices.ts";
 
 const node = nodeWithDevices(1, sampleGpus("t4", "a b!", { memory: { Int: 8, Unit: "GiB" } }));

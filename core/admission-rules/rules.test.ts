@@ -5,7 +5,7 @@ import { orThrow } from "#core/base";
 import { parseJobFile, validateJob } from "#core/jobspec";
 import { type Job, Namespace, type Task } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 const image = "registry.example.com/web:1";
 const requester = { kind: "token", name: "ada", roles: ["release"], policies: [], isManagement: false };

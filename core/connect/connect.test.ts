@@ -3,7 +3,7 @@ import { parseJobFile, validateJob } from "#core/jobspec";
 import { missingFeatures } from "#core/features";
 import { Allocation, type Job, type Node, type Service, takesAnyEnvoy, type Task, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import { chooseEnvoyDriver, connectVariables, ENVOY_IMAGE, proxyDefinition, withEnvoyDriver } from "./mod.ts";
 
 function stored(mode: string, proxy: string, more = ""): { job: Job; group: TaskGroup; errorText: string } {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type Job, ReschedulePolicy, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 /**
  * Creates a service job with this number of instances. `text` is an argument of its task, so changing it replaces the

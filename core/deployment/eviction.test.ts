@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type Job, newEvaluation, Resources, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 /** Creates a service job with two instances, each of which needs most of a node. */
 function web(text: string, update: Partial<UpdateStrategy> = {}): Job {

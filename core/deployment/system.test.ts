@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Job, type TaskGroup, UpdateStrategy } from "#core/model";
 import { findGarbage } from "#core/pipeline";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 function daemon(text: string, update: Partial<UpdateStrategy> = {}, group: Partial<TaskGroup> = {}): Job {
   const strategy = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 60e9, ...update });

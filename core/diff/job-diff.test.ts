@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { jobDiff } from "#core/diff";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 
 test("jobs with ten thousand different constraints are compared within seconds", () => {
   const constraints = (rTarget: string) =>

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Allocation, CheckRestart, Service, ServiceCheck, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleTask } from "#test/support";
+import { sampleGroup, sampleTask } from "#test/models";
 import { afterAnswer, type Check, type CheckState, checksOf, isRestartDue, newCheckState, nextCheckMs } from "./mod.ts";
 
 const SECOND_NS = 1e9;

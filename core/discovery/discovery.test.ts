@@ -12,7 +12,7 @@ import {
 import { AllocMachine, type TaskInput, taskSpec } from "#core/runner";
 import { empty } from "#core/schema";
 import { chooseInstances } from "#core/values";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { offeredServices, parseChoice, type Serving, servingNow } from "./mod.ts";
 
 const native = (known: Partial<Service>): Service => empty(Service, { provider: "nomad", portLabel: "http", ...known });

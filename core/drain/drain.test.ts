@@ -9,7 +9,7 @@ import {
 } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const SECOND_NS = 1_000_000_000;
 

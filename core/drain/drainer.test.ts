@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Prng, UUID_BYTES } from "#core/base";
 import { Resources } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Drainer } from "./drainer.ts";
 
 /** Returns how many allocations each of three ticks moves, if all nodes of six jobs with 1,000 instances are drained. */

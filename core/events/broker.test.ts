@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Permissions, unknownCaller } from "#core/acl";
 import { orThrow } from "#core/base";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { EventBroker, type Subscription } from "./broker.ts";
 import { forbiddenTopic, parseTopics } from "./interest.ts";
 

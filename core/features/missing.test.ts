@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Job, Service, TaskArtifact, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { describeMissing, missingFeatures } from "./mod.ts";
 
 const noDriver = (): boolean => false;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Evaluation, Job, Node } from "#core/model";
 import type { Struct } from "#core/schema";
-import { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { compileFilter } from "./mod.ts";
 
 const job = sampleJob({

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { AdmissionPolicy } from "#core/model";
 import { empty } from "#core/schema";
-import { logBook } from "#test/support";
+import { logBook } from "#test/models";
 
 test.each([
   [100, 10],

@@ -2,7 +2,7 @@ import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import { readAllocation, readServices, type Store } from "#core/store";
-import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 import { persist, restore } from "./snapshot.ts";
 import { stateHash } from "./state-hash.ts";
 

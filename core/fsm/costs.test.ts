@@ -1,6 +1,6 @@
 /** These tests count reads instead of measuring time, so that they also pass on a busy machine. */
 import { expect, test, vi } from "vitest";
-import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 function readsForOneReport(count: number): number {
   const nodes = Array.from({ length: count }, (_, at) => sampleNode(at + 1));

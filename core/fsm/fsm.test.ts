@@ -21,7 +21,7 @@ import {
   sampleGroup,
   sampleJob,
   sampleNode,
-} from "#test/support";
+} from "#test/models";
 
 const registration = {
   submission: null,

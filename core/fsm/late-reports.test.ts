@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 
 test.each([
   ["complete", "running", "complete"],

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SchedulerConfiguration } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 import { repairedSummary } from "./mod.ts";
 
 test("evaluations are deleted only while their processing is paused", () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Namespace } from "#core/model";
 import { empty } from "#core/schema";
-import { applyAll, regionBook, sampleJob, sampleNode } from "#test/support";
+import { applyAll, regionBook, sampleJob, sampleNode } from "#test/models";
 
 const web = empty(Namespace, { name: "web", description: "public sites" });
 

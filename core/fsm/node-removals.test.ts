@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import { Store } from "#core/store";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import { persist, restore } from "./snapshot.ts";
 
 test("the removal of a node survives its return and a snapshot, and says nothing about other nodes", () => {

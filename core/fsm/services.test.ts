@@ -3,7 +3,7 @@ import { persist, restore, stateHash } from "#core/fsm";
 import { type Job, type OfferedService, Service, ServiceCheck, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
 import { serviceInstances, type Store } from "#core/store";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const web: OfferedService = {
   key: "group-web-web-http",

@@ -3,7 +3,7 @@ import { jobDiff } from "#core/diff";
 import { Job, PlanAnnotations } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary, encodeJson, encodeJsonDraft } from "#core/wire";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { nameFaults, parseJobFile, readApiJob, validateJob } from "./mod.ts";
 
 test("a name that could leave its folder or contains control characters is refused with its field", () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { NetworkResource, Port } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { jobWarnings } from "./warnings.ts";
 
 test("a variable for a port that the group does not have gives one warning", () => {

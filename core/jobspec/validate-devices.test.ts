@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type RequestedDevice, Resources } from "#core/model";
 import { empty } from "#core/schema";
-import { deviceRequest, sampleGroup, sampleTask } from "#test/support";
+import { deviceRequest, sampleGroup, sampleTask } from "#test/models";
 import { deviceFaults, deviceLimitProblems } from "./validate-devices.ts";
 
 const condition = { lTarget: "${device.memory}", operand: "=", rTarget: "${meta.size}" };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PeriodicConfig } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { jobProblems } from "./validate-job.ts";
 
 test("a periodic job may have 50 cron expressions, but not 51", () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ReschedulePolicy } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { rescheduleProblems } from "./validate-policies.ts";
 
 const SECOND_NS = 1e9;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Service, ServiceCheck } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleTask } from "#test/support";
+import { sampleGroup, sampleTask } from "#test/models";
 import { groupServiceProblems } from "./validate-service.ts";
 
 function problems(serviceCount: number, checkCount: number): string {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { regionBook } from "#test/support";
+import { regionBook } from "#test/models";
 
 /** Writes entries to an empty region, and returns each one's error message, or the empty string on success. */
 function failuresOf(...entries: object[]): string[] {

@@ -4,7 +4,7 @@ import { persist, restore, stateHash } from "#core/fsm";
 import { decide } from "#core/mesh";
 import { Namespace } from "#core/model";
 import { empty } from "#core/schema";
-import { logBook } from "#test/support";
+import { logBook } from "#test/models";
 import { compileChain, Entries, intentionsFor, parseEntry } from "./mod.ts";
 
 function region() {

@@ -4,7 +4,7 @@ import type { Result } from "#core/base";
 import { type Job, ParameterizedJobConfig, PeriodicConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { Launches } from "./mod.ts";
 
 /** A region whose leader looks for due launches every second. */

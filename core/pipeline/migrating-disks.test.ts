@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Job } from "#core/model";
 import { findGarbage } from "#core/pipeline";
-import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 function cache(count = 1): Job {
   return sampleJob({ taskGroups: [sampleGroup({ count, ephemeralDisk: { sticky: true, migrate: true, sizeMb: 1 } })] });

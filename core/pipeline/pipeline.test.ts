@@ -15,7 +15,7 @@ import { type Evaluation, ParameterizedJobConfig, PeriodicConfig, UpdateStrategy
 import { empty } from "#core/schema";
 import { Store, UsageChanges } from "#core/store";
 import { encodeBinary } from "#core/wire";
-import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 function broker(): Broker {
   const tokens = Array.from("abcdefghijklmnop");

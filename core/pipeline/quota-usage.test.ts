@@ -13,7 +13,7 @@ import {
   sampleEvaluation,
   sampleNode,
   sizedJob,
-} from "#test/support";
+} from "#test/models";
 import { checkPlan } from "./plan-check.ts";
 import { planEntries } from "./plan-entries.ts";
 

@@ -10,7 +10,7 @@ import {
   sampleJob,
   sampleNode,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 function job(id: string, memoryMb: number, known: Partial<Job> = {}): Job {
   const tasks = [sampleTask({ resources: empty(Resources, { cpu: 10, memoryMb }) })];

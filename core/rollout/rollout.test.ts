@@ -4,7 +4,7 @@ import { withoutPauses } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { explainJob } from "#core/why";
 import { type JobShape, RegionsWorld } from "#test/rollouts";
-import { attachQuota, putQuota } from "#test/support";
+import { attachQuota, putQuota } from "#test/models";
 
 // Each line of a transcript shows, for each region, the versions that run in brackets, and then the deployment.
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Job } from "#core/model";
 import { decodeBinary, encodeBinary } from "#core/wire";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { AllocationPush, type AllocationChanges, type PushedChanges, PushReader, splitPush } from "./mod.ts";
 
 function batchOf(count: number): PushedChanges {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { AllocMachine, taskSpec } from "#core/runner";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 const NOW_MS = 1_000;
 const limits = { maxKillTimeoutNs: 1e9, defaultKillSignal: "SIGINT", localTimeZone: () => "UTC" };

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { servingNow } from "#core/discovery";
 import { type AllocEffect, AllocMachine, type AllocSnapshot, judgeHealth, taskSpec } from "#core/runner";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 const task = sampleTask({ schedule: { cron: { start: "0 9 * * *", end: "0 16", timezone: "" } } });
 const limits = { maxKillTimeoutNs: 1e9, defaultKillSignal: "SIGINT", localTimeZone: () => "Asia/Tokyo" };

@@ -3,7 +3,7 @@ import { Prng } from "#core/base";
 import { DisconnectStrategy, hasEnded, type Job, type TaskGroup, TaskState, UpdateStrategy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const SECOND_NS = 1_000_000_000;
 const STEP_MS = 2000;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ReschedulePolicy } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 test.each([
   { status: "running", reschedule: false, nodes: ["node-1"] },

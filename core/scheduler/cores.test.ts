@@ -4,7 +4,7 @@ import { checkPlan } from "#core/pipeline";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 /** Creates a node with four cores of 1000 MHz, of which the last one is reserved for the system. */
 function node(number: number): Node {

@@ -25,7 +25,7 @@ import {
   sampleNode,
   sampleTask,
   sizedJob,
-} from "#test/support";
+} from "#test/models";
 import { TextSearch } from "./constraint.ts";
 import { DeviceNeeds } from "./devices.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Job } from "#core/model";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 function batch(count: number, known: Partial<Job> = {}): Job {
   return sampleJob({ type: "batch", taskGroups: [sampleGroup({ count })], ...known });

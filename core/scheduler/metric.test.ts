@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { AllocMetric, Evaluation } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeBinary } from "#core/wire";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import type { Ask } from "./ask.ts";
 import { blockedEvaluation } from "./blocked.ts";
 import { MetricBuilder } from "./metric.ts";

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Constraint, type Job, Resources, type Task } from "#core/model";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const types = ["service", "batch", "system"] as const;
 

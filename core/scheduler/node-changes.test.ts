@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { NetworkResource, NodeReservedResources, Port } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 test.each([0, 1])("an unhealthy driver on node %i does not rule out an otherwise identical node", (broken) => {
   const drivers = {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { defaultSchedulerConfiguration, NodePool, NodePoolSchedulerConfiguration, Resources } from "#core/model";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const nodePool = "edge";
 

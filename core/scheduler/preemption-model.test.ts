@@ -12,7 +12,7 @@ import {
 import type { Decision, PlannedPlacement } from "#core/scheduler";
 import { empty } from "#core/schema";
 import type { Store, Usage } from "#core/store";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 interface Tenant {
   readonly slot: number;

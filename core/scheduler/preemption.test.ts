@@ -21,7 +21,7 @@ import {
   sampleJob,
   sampleNode,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 function group(count: number, memoryMb: number, known: Partial<TaskGroup> = {}): TaskGroup {
   return sampleGroup({ count, tasks: [sampleTask({ resources: empty(Resources, { cpu: 50, memoryMb }) })], ...known });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Job, NodePoolLimit, type QuotaResources, RequestedDevice, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { attachQuota, putQuota, type RegionBook, regionBook, sampleNode, sampleTask, sizedJob } from "#test/support";
+import { attachQuota, putQuota, type RegionBook, regionBook, sampleNode, sampleTask, sizedJob } from "#test/models";
 import { exceededQuota } from "./quota-charges.ts";
 import type { Decision } from "./schedule.ts";
 

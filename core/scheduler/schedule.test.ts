@@ -12,7 +12,7 @@ import {
   sampleJob,
   sampleNode,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 function region(nodes: number, jobs: readonly Job[] = []): RegionBook {
   return regionBook(

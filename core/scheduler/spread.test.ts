@@ -9,7 +9,7 @@ import {
 } from "#core/model";
 import { computedClassOf, type Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const spreadOver = (percents: Readonly<Record<string, number>> = {}): Spread => ({
   attribute: "${node.datacenter}",

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type EphemeralDisk, Resources, type TaskGroup, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const nodes = [1, 2].map((number) => sampleNode(number));
 

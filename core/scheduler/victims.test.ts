@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Job, NetworkResource, NodeResources, Port } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 function withPorts(known: Partial<Job>, reservedPorts: readonly Port[]): Job {
   const networks = [empty(NetworkResource, { reservedPorts, dynamicPorts: [empty(Port, { label: "admin" })] })];

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Store } from "#core/store";
-import { sampleEvaluation } from "#test/support";
+import { sampleEvaluation } from "#test/models";
 
 test("the open evaluations of a job reflect every write, and are ordered by id", () => {
   const store = new Store();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { watchKey, Watches } from "#core/store";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const nothing = { allocationIds: null, evaluationIds: null, jobs: null, nodeIds: null, deploymentIds: null };
 

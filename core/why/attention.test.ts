@@ -3,7 +3,7 @@ import { LEASE_END_DETAIL } from "#core/leases";
 import { type Attention, TaskEvent, TaskState, Vault, withOutages } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { findAttention, type Viewer } from "./attention.ts";
 
 const everything: Viewer = { seesJobsIn: () => true, seesNodes: true, seesToken: () => true };

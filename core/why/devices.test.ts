@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Job, RequestedDevice } from "#core/model";
 import { withoutPauses } from "#core/scheduler";
 import { explainJob } from "#core/why";
-import { deviceRequest, nodeWithDevices, regionBook, sampleGpus, sizedJob } from "#test/support";
+import { deviceRequest, nodeWithDevices, regionBook, sampleGpus, sizedJob } from "#test/models";
 
 /** Explains a job on a node with three GPUs, of which one is unhealthy and one is held by the job `holder`. */
 function obstacles(count: number, ...devices: RequestedDevice[]): string[] {

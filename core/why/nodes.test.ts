@@ -15,15 +15,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import {
-  attachQuota,
-  type RegionBook,
-  regionBook,
-  sampleGroup,
-  sampleJob,
-  sampleNode,
-  sampleTask,
-} from "#test/support";
+import { attachQuota, type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { explainJob } from "#core/why";
 
 /** Creates a job with one group, whose allocations need this much memory. A sample node has 8192 MiB. */

@@ -14,7 +14,7 @@ import {
   sampleJob,
   sampleNode,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 const SINGLE = "single-node-single-writer";
 

@@ -17,7 +17,7 @@ import { packReport } from "#core/rpc";
 import { withoutPauses } from "#core/scheduler";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
-import { regionBook, RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { explainJob } from "#core/why";
 
 const START_MS = 1_700_000_000_000;

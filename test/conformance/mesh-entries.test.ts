@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import { compileChain, Entries } from "#core/native-mesh";
-import { conformanceFolder, isConformancePresent, logBook } from "#test/support";
+import { logBook } from "#test/models";
+import { conformanceFolder, isConformancePresent } from "#test/support";
 
 interface Exchange {
   readonly request: {

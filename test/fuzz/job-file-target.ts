@@ -7,7 +7,7 @@ import { Job, type JobDraft, NodeResources } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeJson, encodeJsonDraft } from "#core/wire";
 import { hasSameSpec } from "#core/store";
-import { type RegionBook, regionBook, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleNode } from "#test/models";
 import { files } from "./job-calls.ts";
 
 const options = { newId: randomUUID };

@@ -7,7 +7,7 @@ import type { ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import { createUserServices, openRollouts, type RolloutsPart, type UserServices } from "#cli/agent";
 import { ManualTime } from "#test/clients";
-import { RolloutWorld } from "#test/support";
+import { RolloutWorld } from "#test/models";
 import { RegionNetwork } from "./network.ts";
 
 const logger: Logger = { log: () => {}, child: () => logger };

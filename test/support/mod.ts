@@ -1,15 +1,6 @@
-/**
- * Helpers that tests of several modules share: sample objects, real processes, and the location of recorded answers.
- */
+/** Helpers that tests of several modules share: real processes, and the location of recorded answers. */
 export { AgentProcess, type AgentPorts, freePorts, until } from "./agent-process.ts";
 export { conformanceFolder, isConformancePresent } from "./conformance.ts";
-export { applyAll, type LogBook, logBook } from "./log-book.ts";
-export { attachQuota, putQuota, sizedJob } from "./quotas.ts";
-export { PlanFault } from "./plan-checker.ts";
-export { type RegionBook, regionBook } from "./region-book.ts";
-export { type Fate, RolloutWorld } from "./rollout-world.ts";
-export { ManualLeader } from "./manual-leader.ts";
-export { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "./samples.ts";
 export { type AllocRow, eventLines, scriptJob } from "./script-job.ts";
 export { checkout } from "./checkout.ts";
 export { BUSYBOX_IMAGE, ContainerDaemon } from "./container-daemon.ts";
@@ -42,7 +33,6 @@ export { IdentityProvider } from "./identity-provider.ts";
 export { type Minio, minioKeys, startMinio } from "./minio.ts";
 export { type Cut, Network } from "./network.ts";
 export { runProgram } from "./programs.ts";
-export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";
 export { PostgresProcess, postgresProgram } from "./postgres-process.ts";
@@ -52,7 +42,5 @@ export { DatabaseJob } from "./database-job.ts";
 export { recordingTask, SecretsJob } from "./secrets-job.ts";
 export { SecretsWorld } from "./secrets-world.ts";
 export { OtlpReceiver, type ReceivedSpan } from "./otlp-receiver.ts";
-export { NativeRegion, sampleSidecar } from "./native-region.ts";
 export { Load } from "./request-load.ts";
 export { type MeshProvider, ProgressiveRegion } from "./progressive-region.ts";
-export { deviceRequest, nodeWithDevices, sampleGpus } from "./devices.ts";

@@ -1,6 +1,4 @@
 import { orThrow } from "#core/base";
-import { stateHash } from "#core/fsm";
-import { inspectArchive } from "#server/backup";
 
 /** Downloads a snapshot. With `isStale`, it contains the state of the server at `address` instead of the leader's. */
 export async function saveSnapshot(address: string, isStale = false): Promise<Buffer> {
@@ -15,6 +13,8 @@ export async function restoreSnapshot(address: string, archive: Uint8Array, quer
 }
 
 export async function hashOfSnapshot(archive: Uint8Array): Promise<number> {
+  // Most tests never need these modules, which take long to load.
+  const [{ stateHash }, { inspectArchive }] = await Promise.all([import("#core/fsm"), import("#server/backup")]);
   return stateHash(orThrow(await inspectArchive([archive])).store);
 }
 

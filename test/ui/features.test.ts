@@ -1,15 +1,8 @@
 import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { Crowd } from "#test/clients";
-import {
-  type AllocRow,
-  component,
-  type FederatedRegion,
-  Federation,
-  sampleGpus,
-  scriptJob,
-  until,
-} from "#test/support";
+import { sampleGpus } from "#test/models";
+import { type AllocRow, component, type FederatedRegion, Federation, scriptJob, until } from "#test/support";
 import type { Browser, Page } from "#test/tools";
 import { launchChromium, portray, shows, Visitor } from "./browser.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { type Call, decide, type Intention, type IntentionPermission, serviceUri } from "#core/mesh";
-import { judge } from "#test/support";
+import { judge } from "#test/models";
 import { rbacOf } from "./rbac.ts";
 
 const TRUST = "11111111-2222-3333-4444-555555555555.consul";

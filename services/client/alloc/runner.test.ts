@@ -14,7 +14,7 @@ import { NodeVolumes } from "#client/volume";
 import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
-import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Outages } from "#client/outages";
 import { AgentConsul } from "#client/consul";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { err, type Logger } from "#core/base";
 import type { NodeDeviceResource } from "#core/model";
-import { sampleGpus, sampleNode } from "#test/support";
+import { sampleGpus, sampleNode } from "#test/models";
 import { type DeviceSource, NodeDevices } from "./mod.ts";
 
 function sourceOf(...groups: readonly NodeDeviceResource[]): DeviceSource {

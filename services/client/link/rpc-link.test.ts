@@ -6,7 +6,8 @@ import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { Presence } from "#client/node";
 import { ManualTime, MemoryLogger } from "#test/clients";
-import { sampleNode, until } from "#test/support";
+import { sampleNode } from "#test/models";
+import { until } from "#test/support";
 import type { ByteStream } from "./connection.ts";
 import { RpcLink } from "./rpc-link.ts";
 

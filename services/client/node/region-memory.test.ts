@@ -5,7 +5,7 @@ import { onTestFinished, test, expect } from "vitest";
 import type { AllocationBatch, Lease } from "#client/link";
 import { err, ok, orThrow, type Result } from "#core/base";
 import { MemoryLogger } from "#test/clients";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import { RegionMemory } from "./region-memory.ts";
 
 const first = { regionId: "first", index: 10, restoreIndex: 0 };

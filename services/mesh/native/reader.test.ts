@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import type { SidecarDefinition } from "#core/mesh";
 import { type Configuration, configurationOf, Encoder, type ProxySnapshot } from "#integrations/envoy";
-import { NativeRegion, sampleSidecar } from "#test/support";
+import { NativeRegion, sampleSidecar } from "#test/models";
 import { Reader } from "./reader.ts";
 import { nativeSnapshot } from "./snapshots.ts";
 

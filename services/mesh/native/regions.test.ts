@@ -8,7 +8,7 @@ import { empty } from "#core/schema";
 import { checkSound, type MeshSnapshot, meshResources, type ProxySnapshot } from "#integrations/envoy";
 import { ManualTime } from "#test/clients";
 import { RegionNetwork } from "#test/rollouts";
-import { NativeRegion, sampleNode, sampleSidecar } from "#test/support";
+import { NativeRegion, sampleNode, sampleSidecar } from "#test/models";
 
 const GATEWAY: ProxyDefinition = { ...sampleSidecar("mesh-gateway"), kind: "mesh-gateway" };
 const IN_US = "failover-target~1~api.default.us.internal.mesh.drover";

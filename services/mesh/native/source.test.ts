@@ -5,7 +5,7 @@ import { serviceUri } from "#core/mesh";
 import { ConsulConnect, ConsulGateway, ConsulProxy, ConsulSidecarService, ConsulUpstream } from "#core/model";
 import { empty } from "#core/schema";
 import { type MeshSnapshot, meshResources, type ProxySnapshot, rbacOf } from "#integrations/envoy";
-import { judge, NativeRegion, sampleNode, sampleSidecar } from "#test/support";
+import { judge, NativeRegion, sampleNode, sampleSidecar } from "#test/models";
 
 const latest = (snapshots: readonly MeshSnapshot[]): ProxySnapshot => snapshots.at(-1) as ProxySnapshot;
 const portsOf = (snapshots: readonly MeshSnapshot[]): number[] =>

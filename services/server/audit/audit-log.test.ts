@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { type AuditEvent, linkOf } from "#core/audit";
 import { type Logger, ok, orThrow } from "#core/base";
 import { AuditLog, type AuditOptions } from "#server/audit";
-import { ManualLeader } from "#test/support";
+import { ManualLeader } from "#test/models";
 
 const logger: Logger = { log: () => {}, child: () => logger };
 const caller = { kind: "token", accessor: "a", name: "", roles: [], management: true };

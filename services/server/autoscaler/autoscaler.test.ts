@@ -8,7 +8,8 @@ import { empty } from "#core/schema";
 import { Autoscaler, type AutoscalerPorts } from "#server/autoscaler";
 import { AdmissionPolicies, Jobs, PolicyEvaluator } from "#server/jobs";
 import { ManualTime } from "#test/clients";
-import { attachQuota, logBook, putQuota, regionBook, sampleNode, sizedJob, until } from "#test/support";
+import { attachQuota, logBook, putQuota, regionBook, sampleNode, sizedJob } from "#test/models";
+import { until } from "#test/support";
 
 type JobsPorts = ConstructorParameters<typeof Jobs>[0];
 

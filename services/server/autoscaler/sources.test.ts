@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import type { ScalingCheck } from "#core/autoscaler";
 import { ok } from "#core/base";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleNode, sizedJob } from "#test/support";
+import { regionBook, sampleNode, sizedJob } from "#test/models";
 import type { AutoscalerPorts } from "./ports.ts";
 import { Observer, Sources } from "./sources.ts";
 

@@ -7,7 +7,7 @@ import { configurationOf } from "#core/raft";
 import { Store } from "#core/store";
 import { SnapshotFolder } from "#server/snapshot";
 import { MemoryLogger, realClock } from "#test/clients";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import { restoreNewest } from "./mod.ts";
 import { snapshotPieces } from "./snapshot-format.ts";
 

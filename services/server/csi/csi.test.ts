@@ -17,7 +17,7 @@ import { CsiAnswer, type CsiCall } from "#core/rpc";
 import { empty } from "#core/schema";
 import { csiPluginSummary } from "#core/store";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Csi } from "./csi.ts";
 
 const quiet: Logger = { log: () => undefined, child: () => quiet };

@@ -3,7 +3,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { CallerQuota } from "#core/api";
 import { ok } from "#core/base";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleNode, until } from "#test/support";
+import { regionBook, sampleNode } from "#test/models";
+import { until } from "#test/support";
 import type { HttpPorts } from "./ports.ts";
 import { HttpServer } from "./server.ts";
 

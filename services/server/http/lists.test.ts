@@ -6,7 +6,7 @@ import { empty } from "#core/schema";
 import { rowKey, uuidWordsAt, Watches } from "#core/store";
 import { indentJson } from "#core/wire";
 import { realTimers } from "#test/clients";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { YieldQueue } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { HttpServer } from "./server.ts";

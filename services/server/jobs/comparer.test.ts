@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Job } from "#core/model";
 import { JobComparer } from "#server/jobs";
 import { realTimers } from "#test/clients";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import { differencesOf } from "./compare-text.ts";
 
 function version(number: number, keys: number): Job {

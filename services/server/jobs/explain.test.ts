@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { explain, type ExplainRequest } from "./explain.ts";
 
 const nodes = Array.from({ length: 100 }, (_, at) => sampleNode(at + 1, { status: "down" }));

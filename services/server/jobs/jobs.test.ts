@@ -10,7 +10,7 @@ import {
   PolicyEvaluator,
   type Submitter,
 } from "#server/jobs";
-import { ManualLeader, sampleJob } from "#test/support";
+import { ManualLeader, sampleJob } from "#test/models";
 
 const task = { Name: "web", Driver: "raw_exec", Config: { command: "/bin/true" } };
 const minimalJob = { ID: "web", Name: "web", Datacenters: ["*"], TaskGroups: [{ Name: "web", Tasks: [task] }] };

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Namespace, NamespaceCapabilities, NamespaceNodePoolConfiguration, NetworkResource } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { refuseForbidden } from "./namespace-rules.ts";
 import { namespacesIn } from "./namespaces.ts";
 

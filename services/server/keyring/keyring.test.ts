@@ -10,7 +10,8 @@ import { AllocationReport, Namespace, type Node, WorkloadIdentity } from "#core/
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
 import { ManualTime, MemoryLogger } from "#test/clients";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask, until } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
+import { until } from "#test/support";
 import { FileWrapper, Identities, Keyring, publicKeys } from "./mod.ts";
 
 const HOUR_MS = 3_600_000;

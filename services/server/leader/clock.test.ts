@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { ReschedulePolicy, UpdateStrategy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;

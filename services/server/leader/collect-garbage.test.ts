@@ -3,7 +3,7 @@ import { err, ok, type Result } from "#core/base";
 import type { Command } from "#core/fsm";
 import type { Evaluation } from "#core/model";
 import { ManualTime } from "#test/clients";
-import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 import { collectGarbage } from "./collect-garbage.ts";
 
 const HOUR_MS = 3_600_000;

@@ -11,7 +11,7 @@ import {
 } from "#core/model";
 import { packReport, type PushedChanges } from "#core/rpc";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const registration = {
   submission: null,

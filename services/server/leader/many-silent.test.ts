@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Command } from "#core/fsm";
-import { ManualLeader, sampleNode } from "#test/support";
+import { ManualLeader, sampleNode } from "#test/models";
 
 /** A leader whose clock advances by a millisecond with each write. */
 class SlowLeader extends ManualLeader {

@@ -3,7 +3,7 @@ import { type Job, ReschedulePolicy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const STEP_MS = 1000;
 

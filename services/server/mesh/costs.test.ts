@@ -18,7 +18,7 @@ import {
   sampleNode,
   sampleSidecar,
   sampleTask,
-} from "#test/support";
+} from "#test/models";
 
 const INSTANCES = 1000;
 const random = new Prng(1);

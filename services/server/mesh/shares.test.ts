@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test, vi } from "vitest";
 import type { MeshSubject } from "#core/model";
-import { NativeRegion, sampleNode, sampleSidecar } from "#test/support";
+import { NativeRegion, sampleNode, sampleSidecar } from "#test/models";
 
 const NODE = sampleNode(1).id;
 

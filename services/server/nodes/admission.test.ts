@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { nodeWithDevices, sampleGpus, sampleNode } from "#test/support";
+import { nodeWithDevices, sampleGpus, sampleNode } from "#test/models";
 import { admitNode } from "./admission.ts";
 
 test.each(["name", "datacenter", "nodeClass", "nodePool"] as const)(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ManualLeader, sampleEvaluation, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleJob, sampleNode } from "#test/models";
 
 async function region(nodes: number): Promise<ManualLeader> {
   const region = new ManualLeader();

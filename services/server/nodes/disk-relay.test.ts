@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { err, failureOf, ok } from "#core/base";
 import type { DiskQuery } from "#core/rpc";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { DiskRelay } from "./disk-relay.ts";
 
 /** Creates a region in which an allocation on node 2 replaces one on node 1. No node is connected. */

@@ -5,7 +5,7 @@ import { DisconnectStrategy, type Job, type Task, type TaskGroup } from "#core/m
 import { packReport } from "#core/rpc";
 import { AllocMachine, type AllocSnapshot, type TaskInput, type TaskSpec, taskSpec } from "#core/runner";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const LIMITS = { maxKillTimeoutNs: 30e9, defaultKillSignal: "SIGTERM", localTimeZone: () => "UTC" };
 const RULES = { shutdownDelayNs: 0, maxRunDurationNs: 0 };

@@ -3,7 +3,7 @@ import { err, ok, Prng, type Result } from "#core/base";
 import { CSIInfo, type Node, TaskCSIPluginConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Nodes } from "./nodes.ts";
 
 const fleet = Array.from({ length: 100 }, (_, number) => sampleNode(number));

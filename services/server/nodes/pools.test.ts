@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { NodePool } from "#core/model";
 import { empty } from "#core/schema";
 import { NodePools } from "#server/nodes";
-import { ManualLeader, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, sampleJob, sampleNode } from "#test/models";
 
 function region(): { readonly server: ManualLeader; readonly pools: NodePools; readonly names: () => string[] } {
   const server = new ManualLeader();

@@ -5,7 +5,7 @@ import type { AllocationReport, Evaluation } from "#core/model";
 import { ENTRY_BYTES_MAX } from "#core/raft";
 import { Store } from "#core/store";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { Reports } from "./reports.ts";
 
 /** Creates `Reports` with a fake log that, like the real one, refuses entries that are too large. */

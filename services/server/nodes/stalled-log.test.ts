@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { err } from "#core/base";
 import type { Command } from "#core/fsm";
-import { ManualLeader, sampleNode } from "#test/support";
+import { ManualLeader, sampleNode } from "#test/models";
 
 const node = sampleNode(1);
 const changed = { ...node, attributes: { ...node.attributes, "unique.storage.bytesfree": "0" } };

@@ -4,7 +4,7 @@ import { type Logger, ok, Secret } from "#core/base";
 import { NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
-import { sampleJob } from "#test/support";
+import { sampleJob } from "#test/models";
 import type { ByteStream } from "./byte-stream.ts";
 import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";

@@ -7,7 +7,7 @@ import type { ChangeSet, Store } from "#core/store";
 import { createTelemetry } from "#core/telemetry";
 import { encodeBinary } from "#core/wire";
 import { ManualTime, MemoryLogger } from "#test/clients";
-import { logBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { logBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { timelineEvent } from "./describe.ts";
 import { withEvidence } from "./evidence.ts";
 import { TimelineRecorder, WRITTEN_BYTES_MAX } from "./recorder.ts";

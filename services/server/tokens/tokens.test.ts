@@ -8,7 +8,8 @@ import { AclPolicy, AclRole, AclToken, type StoredAclToken } from "#core/model";
 import { empty } from "#core/schema";
 import { FileWrapper, Keyring } from "#server/keyring";
 import { ManualTime, MemoryLogger } from "#test/clients";
-import { ManualLeader, until } from "#test/support";
+import { ManualLeader } from "#test/models";
+import { until } from "#test/support";
 import { hashSecret, Tokens } from "./mod.ts";
 
 const HOUR_MS = 3_600_000;

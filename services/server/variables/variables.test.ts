@@ -8,7 +8,8 @@ import { Namespace, Variable, VariableChange } from "#core/model";
 import { empty } from "#core/schema";
 import { FileWrapper, Keyring } from "#server/keyring";
 import { ManualTime } from "#test/clients";
-import { logBook, regionBook, sampleJob, sampleNode, until } from "#test/support";
+import { logBook, regionBook, sampleJob, sampleNode } from "#test/models";
+import { until } from "#test/support";
 import { checkNodeAccess, Variables } from "./mod.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-variables-"));

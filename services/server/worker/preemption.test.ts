@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { defaultSchedulerConfiguration, Resources } from "#core/model";
 import { empty } from "#core/schema";
-import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const registration = { submission: null, enforceIndex: false, jobModifyIndex: 0, trackedVersions: 6 };
 const preserved = { preserveCounts: false, preserveResources: false };

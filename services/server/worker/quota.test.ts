@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { uuidFrom } from "#core/base";
 import type { Job } from "#core/model";
-import { attachQuota, ManualLeader, putQuota, sampleEvaluation, sampleNode, sizedJob } from "#test/support";
+import { attachQuota, ManualLeader, putQuota, sampleEvaluation, sampleNode, sizedJob } from "#test/models";
 
 const registration = { submission: null, enforceIndex: false, jobModifyIndex: 0, trackedVersions: 6 };
 const preserved = { preserveCounts: false, preserveResources: false };

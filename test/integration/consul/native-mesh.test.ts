@@ -7,7 +7,8 @@ import { systemClock, systemRandom, systemTimers } from "#cli/platform";
 import { addressFrom, NpmTransport, Watches } from "#integrations/consul";
 import { type MeshSnapshot, meshResources } from "#integrations/envoy";
 import { ConsulSource } from "#mesh/consul";
-import { component, ConsulProcess, NativeRegion, sampleSidecar } from "#test/support";
+import { NativeRegion, sampleSidecar } from "#test/models";
+import { component, ConsulProcess } from "#test/support";
 
 const SEEDS = Number(process.env["DROVER_MESH_SEEDS"] ?? 8);
 const WRITES = 40;

@@ -5,16 +5,8 @@ import { join } from "node:path";
 import { Secret } from "#core/base";
 import type { Node } from "#core/model";
 import type { NodeUp } from "#core/rpc";
-import {
-  type AgentPorts,
-  AgentProcess,
-  type AllocRow,
-  freePorts,
-  killStrays,
-  sampleNode,
-  scriptJob,
-  until,
-} from "#test/support";
+import { sampleNode } from "#test/models";
+import { type AgentPorts, AgentProcess, type AllocRow, freePorts, killStrays, scriptJob, until } from "#test/support";
 import { Api, withToken } from "./api.ts";
 import { callAsNode, credentialsOf } from "./rpc.ts";
 

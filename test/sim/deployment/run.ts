@@ -1,7 +1,7 @@
 import { Prng } from "#core/base";
 import { isDeploymentActive, type Job, ReschedulePolicy, Resources, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 const PROGRESS_SECONDS = 60;
 /** The grace period in which a new leader enforces no progress deadline. */

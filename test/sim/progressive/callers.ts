@@ -2,7 +2,7 @@ import { type Clock, type Logger, noLeader, ok, type Timers } from "#core/base";
 import type { CallerReport } from "#core/model";
 import { trafficSplitsOf } from "#core/native-mesh";
 import { Destinations, ProgressiveDriver, type ProgressivePorts } from "#server/progressive";
-import type { RolloutWorld } from "#test/support";
+import type { RolloutWorld } from "#test/models";
 import { meshJob } from "./jobs.ts";
 import { type Behaviour, drawReport } from "./traffic.ts";
 

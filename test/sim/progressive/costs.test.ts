@@ -4,7 +4,7 @@ import { type Logger, ok } from "#core/base";
 import { progressiveStatesOf } from "#core/model";
 import { Destinations, ProgressiveDriver } from "#server/progressive";
 import { ManualTime } from "#test/clients";
-import { RolloutWorld } from "#test/support";
+import { RolloutWorld } from "#test/models";
 import { defaultBlock, meshJob } from "./jobs.ts";
 
 const NODES = 20;

@@ -16,7 +16,7 @@ import {
 import { Progression } from "#core/progressive";
 import { empty } from "#core/schema";
 import { ManualTime } from "#test/clients";
-import { RolloutWorld } from "#test/support";
+import { RolloutWorld } from "#test/models";
 import { SimulatedCallers } from "./callers.ts";
 import { defaultBlock, meshJob } from "./jobs.ts";
 

@@ -1,6 +1,6 @@
 import { ConsulConnect, ConsulSidecarService, type Job, Progressive, Service, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 
 export const defaultBlock = empty(Progressive, {
   steps: [5, 25, 50, 100],

@@ -3,7 +3,7 @@ import { orThrow } from "#core/base";
 import { isDeploymentActive, NodeResources } from "#core/model";
 import { decodeJson } from "#core/wire";
 import { type JobShape, RegionsWorld } from "#test/rollouts";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import type { SimOutput } from "../output.ts";
 import { SimulatedCallers } from "./callers.ts";
 

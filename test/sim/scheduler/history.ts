@@ -1,6 +1,6 @@
 import { defaultSchedulerConfiguration } from "#core/model";
 import type { Decision } from "#core/scheduler";
-import { PlanFault, regionBook } from "#test/support";
+import { PlanFault, regionBook } from "#test/models";
 import { Dice } from "./dice.ts";
 import { demand, demandSame, Disagreement, Judge } from "./judge.ts";
 import { isRunning, type ModelJob, type ModelNode, type Region } from "./region.ts";

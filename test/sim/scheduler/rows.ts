@@ -13,7 +13,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import {
   type Condition,
   CORES,

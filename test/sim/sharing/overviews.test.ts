@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sampleNode } from "#test/support";
+import { sampleNode } from "#test/models";
 import { openOverviews } from "#cli/agent";
 import { type RulesRegion, RulesWorld } from "./world.ts";
 

@@ -16,7 +16,7 @@ import {
 import { empty } from "#core/schema";
 import { methodContext } from "#server/sign-in";
 import { tokenContext } from "#server/tokens";
-import { attachQuota, sampleNode } from "#test/support";
+import { attachQuota, sampleNode } from "#test/models";
 import { type RulesRegion, RulesWorld } from "./world.ts";
 
 const policy = (name: string, rules = ""): Command => ({

@@ -5,7 +5,8 @@ import { readAdmissionRules, RuleInput, violationsOf } from "#core/admission-rul
 import { orThrow } from "#core/base";
 import { ConsulConnect, ConsulGateway, ConsulLinkedService, Namespace, Service, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
-import { checkout, sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
+import { checkout } from "#test/support";
 
 const guide = readFileSync(join(checkout, "docs/consul.md"), "utf8");
 const policy = /```hcl\n# services.policy.hcl\n(.*?)```/s.exec(guide)?.[1] ?? "";

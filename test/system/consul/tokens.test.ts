@@ -7,7 +7,8 @@ import { AgentConsul } from "#client/consul";
 import { Outages } from "#client/outages";
 import { addressFrom, LocalAgent } from "#integrations/consul";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
-import { component, CONSUL_TOKEN, ConsulProcess, sampleGroup, sampleTask, until } from "#test/support";
+import { sampleGroup, sampleTask } from "#test/models";
+import { component, CONSUL_TOKEN, ConsulProcess, until } from "#test/support";
 import { passing } from "./jobs.ts";
 
 /** Time passes faster for the agent, so that the tests need not wait long for its periodic audits. */

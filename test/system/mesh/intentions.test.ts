@@ -8,7 +8,8 @@ import { Prng } from "#core/base";
 import { decide, type Intention, serviceUri } from "#core/mesh";
 import { parseIntentions } from "#integrations/consul";
 import { rbacOf } from "#integrations/envoy";
-import { component, CONSUL_TOKEN, ConsulProcess, judge } from "#test/support";
+import { judge } from "#test/models";
+import { component, CONSUL_TOKEN, ConsulProcess } from "#test/support";
 
 const SETS = Number(process.env["DROVER_INTENTION_SETS"] ?? "200");
 const CHANGES = 2;

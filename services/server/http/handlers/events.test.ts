@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { uncheckedCaller } from "#core/acl";
 import { EventBroker } from "#core/events";
-import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/support";
+import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/models";
 import { YieldQueue } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
