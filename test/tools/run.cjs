@@ -3,7 +3,7 @@
 // command needs. This file uses no packages, because it must run before any are installed.
 const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
-const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 
@@ -84,7 +84,8 @@ const BENCH_MS = 5 * 60_000;
  * so that the three parallel lanes finish at about the same time.
  */
 const PARTS = [
-  ["system"],
+  ["system", ...systemPartsExcept("mesh")],
+  ["system", "test/system/mesh/"],
   ["processes", "test/integration/", "--shard=1/3"],
   ["processes", "test/sim/"],
   ["processes", "test/integration/", "--shard=2/3"],
@@ -93,6 +94,12 @@ const PARTS = [
   ["ui"],
   ["processes", "test/fuzz/"],
 ];
+
+/** Returns filters for the rest of `test/system`, because vitest ignores `--exclude` for projects. */
+function systemPartsExcept(left) {
+  const others = readdirSync(join(root, "test/system")).filter((name) => name !== left);
+  return others.map((name) => `test/system/${name}`);
+}
 
 /**
  * Runs all tests. The unit tests run first and alone, because they keep all processors busy. The others often wait for
