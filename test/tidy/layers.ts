@@ -48,6 +48,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   leases: ["base", "values"],
   canary: [...nouns, "mesh"],
   progressive: [...nouns, "store", "fsm", "deployment", "canary", "mesh", "native-mesh"],
+  moving: [...nounsOnWire, "drivers", "features", "jobspec"],
   raft: ["base"],
   log: ["base"],
   gossip: ["base"],
