@@ -48,6 +48,7 @@ test("a job can neither forge the owner of its service nor pose as a server", ()
     Meta: { "drover-agent": "two", "drover-node": "n2", "drover-region": "eu" },
   });
   expect([isOwnedBy(hostile, by), isOwnedBy(hostile, { agent: "two", nodeId: "n2" })]).toEqual([true, false]);
+  expect(isOwnedBy({ ...hostile, ID: hostile.ID.replace("_drover-", "_nomad-") }, by)).toBe(false);
   const instances = [hostile, { ...hostile, ID: "_drover-server-1-rpc", Port: 4647 }];
   expect(serverAddressesIn(instances, "eu", "rpc")).toEqual(["[::1]:4647"]);
   expect(serverAddressesIn(instances, "us", "rpc")).toEqual([]);
