@@ -61,7 +61,9 @@ class Acceptance {
     }
     // The log may have lost the record of the latest term, so use the snapshot's term if that is higher.
     const term = Math.max(recovery.hardState.term, snapshot.term);
-    const accepted = { ...recovery, hardState: { ...recovery.hardState, term, mustReach: 0 } };
+    // A new segment records the changed hard state in its header, so that it does not depend on a single slot.
+    const hardState = { ...recovery.hardState, term, mustReach: 0 };
+    const accepted = { ...recovery, hardState, continuableBytes: undefined };
     const nowMs = systemClock.nowMs();
     const writer = new LogWriter(disk, { identity: identity.value, segmentBytes: SEGMENT_BYTES }, accepted, nowMs);
     if (recovery.end.index < snapshot.index) {

@@ -27,6 +27,11 @@ function open(disk: SimulatedDisk, snapshotIndex = 0): LogWriter {
   return new LogWriter(disk, { identity, segmentBytes }, recover(disk, snapshotIndex).recovery, 0);
 }
 
+/** Opens the log with another segment size, which makes the writer begin a new segment. */
+function openNewSegment(disk: SimulatedDisk): LogWriter {
+  return new LogWriter(disk, { identity, segmentBytes: 4096 }, recover(disk).recovery, 0);
+}
+
 function batch(epoch: number, from: number, count: number, extra: Partial<LogBatch> = {}): LogBatch {
   const entries = Array.from({ length: count }, (_, offset) => ({
     index: from + offset,
@@ -277,6 +282,50 @@ describe("the log", () => {
   });
 });
 
+describe("a restart", () => {
+  const segmentsOf = (disk: SimulatedDisk) => disk.list().filter((name) => /^\d/.test(name));
+
+  it("continues an intact segment, and needs no free space for that", () => {
+    const disk = new SimulatedDisk();
+    open(disk);
+    disk.onOperation = (_operation, name, growth) => expect([name, growth]).toEqual([name, 0]);
+    for (let index = 1; index <= 6; index++) {
+      open(disk);
+      const writer = open(disk);
+      append(writer, batch(1, index, 1));
+      if (index % 2 === 0) writer.mark();
+    }
+    expect(segmentsOf(disk)).toEqual([segmentName(1)]);
+    expect(indexes(recover(disk).entries)).toEqual([1, 2, 3, 4, 5, 6]);
+  });
+
+  it("begins one new segment after a torn write, and leaves the torn one as it is", () => {
+    const disk = new SimulatedDisk();
+    open(disk).write([batch(1, 1, 3)], 0);
+    disk.flipBit(segmentName(1), offsetOf(disk, segmentName(1), "entry 2"), 0);
+    const torn = toHex(disk.read(segmentName(1), 0, segmentBytes));
+    for (const index of [1, 2]) append(open(disk), batch(1, index, 1));
+    expect(segmentsOf(disk)).toEqual([segmentName(1), segmentName(2)]);
+    expect(toHex(disk.read(segmentName(1), 0, segmentBytes))).toBe(torn);
+  });
+
+  it("records the end that it found, so that the loss of the last batch counts as damage", () => {
+    const disk = new SimulatedDisk();
+    open(disk).write([batch(1, 1, 3)], 0);
+    open(disk);
+    disk.crash(new Prng(1));
+    disk.flipBit(segmentName(1), offsetOf(disk, segmentName(1), "entry 2"), 0);
+    expect(recover(disk).recovery).toMatchObject({ findings: [{ type: "damage" }], hardState: { mustReach: 3 } });
+  });
+
+  it("does not continue a file that has lost its unused end", () => {
+    const disk = new SimulatedDisk();
+    append(open(disk), batch(1, 1, 1));
+    disk.truncate(segmentName(1), 4096);
+    expect(open(disk).segmentCount).toBe(2);
+  });
+});
+
 describe("a missing end of the log", () => {
   /** Writes ten entries, each in its own batch. After entry `noted`, the writer records the log's end in a slot. */
   function written(noted = 10): { disk: SimulatedDisk; endOf: (index: number) => number } {
@@ -333,7 +382,7 @@ describe("a missing end of the log", () => {
 
   it("is damage when the next segment's header says that the segment was longer", () => {
     const { disk, endOf } = written();
-    open(disk);
+    openNewSegment(disk);
     disk.truncate(segmentName(1), endOf(6));
     const { recovery, entries } = recover(disk);
     expect(indexes(entries)).toEqual([1, 2, 3, 4, 5, 6]);
@@ -360,7 +409,7 @@ describe("damage that a snapshot covers", () => {
   it("loses nothing even if it hit the rest of an earlier segment", () => {
     const disk = new SimulatedDisk();
     for (let epoch = 1, writer = open(disk); epoch <= 5; epoch++) append(writer, batch(epoch, epoch, 1));
-    append(open(disk), batch(1, 6, 1));
+    append(openNewSegment(disk), batch(1, 6, 1));
     disk.overwrite(segmentName(1), offsetOf(disk, segmentName(1), "entry 4"), new Uint8Array(4096));
     expect(indexes(recover(disk, 5).entries)).toEqual([6]);
     expect(indexes(recover(disk, 4).entries)).toEqual([1, 2, 3]);

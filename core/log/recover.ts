@@ -48,13 +48,18 @@ export interface Recovery {
   readonly findings: readonly RecoveryFinding[];
   /** The offset of the last batch. The writer syncs it, since the previous process may have died before doing so. */
   readonly lastBatchOffset: number;
+  /**
+   * The length with which the newest segment was created, if the log may continue in it. That requires that the file is
+   * complete and intact, and that no record follows `end`.
+   */
+  readonly continuableBytes: number | undefined;
   /** The hard state slot (0 or 1) to write next. It is never the slot with the newest state. */
   readonly nextSlot: number;
 }
 
 /**
  * Reads the whole log and decides where it ends. `snapshotIndex` is the last entry in a durable snapshot; the log may
- * begin after it. This function writes nothing: the header of the next segment will state where the log ended.
+ * begin after it. This function writes nothing: the next writer records where the log ended.
  */
 export function recoverLog(
   disk: Disk,
@@ -359,8 +364,16 @@ class LogRecovery {
       nextSequence: Math.max(0, ...all, ...this.#slots.map((slot) => slot.activeSequence)) + 1,
       findings: this.#findings,
       lastBatchOffset: this.#lastBatchOffset,
+      continuableBytes: this.#continuableBytes(chain.at(-1), all),
       nextSlot: this.#nextSlot,
     };
+  }
+
+  #continuableBytes(head: SegmentHeader | undefined, sequences: readonly number[]): number | undefined {
+    if (head === undefined || this.#isDamaged || head.sequence < Math.max(...sequences)) return undefined;
+    const isIntact = this.#findings.every((finding) => finding.sequence !== head.sequence);
+    const isComplete = (this.#disk.size(segmentName(head.sequence)) ?? 0) >= head.fileBytes;
+    return isIntact && isComplete ? head.fileBytes : undefined;
   }
 }
 

@@ -75,8 +75,8 @@ export class LogWriter {
   #nextSlot: number;
 
   /**
-   * Begins a new segment after the recovered part of the log. A torn or damaged tail of the old segment stays where it
-   * is.
+   * Continues the newest segment if it is intact and has the configured size. Otherwise it begins a new one after the
+   * recovered part of the log, and a torn or damaged tail of the old segment stays where it is.
    */
   constructor(disk: Disk, options: LogWriterOptions, recovery: Recovery, nowMs: number) {
     this.#disk = disk;
@@ -94,7 +94,19 @@ export class LogWriter {
       this.#spares++;
     this.#nextSlot = recovery.nextSlot;
     this.#settleTail(recovery);
-    this.#beginSegment(nowMs);
+    if (recovery.continuableBytes === options.segmentBytes) this.#continueSegment(recovery.end);
+    else this.#beginSegment(nowMs);
+  }
+
+  /** Records the recovered end in a slot, so that a later loss of anything before it counts as damage. */
+  #continueSegment({ sequence, offset }: Attested): void {
+    // The previous process may have died before the name of this segment was on disk.
+    this.#disk.syncFolder();
+    this.#name = segmentName(sequence);
+    this.#seed = checksumSeed(this.#options.identity, sequence);
+    this.#offset = offset;
+    this.#hardState = { ...this.#hardState, generation: this.#hardState.generation + 1 };
+    this.#writeSlot();
   }
 
   /**

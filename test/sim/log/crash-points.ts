@@ -85,8 +85,41 @@ function open(disk: SimulatedDisk): LogWriter {
 export function runCrashPoints(): CrashPointResult {
   const atWork = runWorkPoints();
   if (atWork.violation !== undefined) return atWork;
+  const afterKill = runRestartPoints();
+  if (afterKill.violation !== undefined) return afterKill;
   const afterLoss = runLossPoints();
-  return { ...afterLoss, points: atWork.points + afterLoss.points };
+  return { ...afterLoss, points: atWork.points + afterKill.points + afterLoss.points };
+}
+
+/** The number of operations that it takes to create a log and to begin its second segment. */
+const FIRST_OPERATIONS = 75;
+
+/**
+ * Kills the process at each of its first operations. The next process appends to what it finds, some of which is only
+ * in the cache, and then the power fails.
+ */
+function runRestartPoints(): CrashPointResult {
+  let points = 0;
+  for (const survival of survivals)
+    for (let at = 1; at <= FIRST_OPERATIONS; at++) {
+      const disk = new SimulatedDisk();
+      const expected = new Expectation();
+      failsAt(disk, expected, at);
+      disk.kill();
+      const writer = open(disk);
+      const { index } = writer.durable;
+      if (index > expected.entries.length) expected.confirm();
+      const entries = [entryAt(index + 1, 2)];
+      expected.pending = { epoch: 1, truncateAfter: undefined, reset: undefined, hardState: undefined, entries };
+      writer.write([expected.pending], 0);
+      writer.sync();
+      expected.confirm();
+      points++;
+      disk.crash(survival());
+      const problem = compare(disk, expected);
+      if (problem !== undefined) return { points, violation: `restart before operation ${at}: ${problem}` };
+    }
+  return { points, violation: undefined };
 }
 
 function runWorkPoints(): CrashPointResult {

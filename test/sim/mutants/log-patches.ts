@@ -17,7 +17,7 @@ export const logMutants: readonly Mutant[] = [
     file: "core/log/scan.js",
     from: "said.offset > from &&",
     to: "false &&",
-    witness: seed("disk", 2),
+    witness: seed("disk", 1),
   },
   {
     name: "noSettleTail",
@@ -44,7 +44,7 @@ export const logMutants: readonly Mutant[] = [
     file: "core/log/segment.js",
     from: "/${identity.serverId}/${sequence}`",
     to: "/${identity.serverId}`",
-    witness: seed("disk", 10),
+    witness: seed("disk", 8),
   },
   {
     name: "headNotSynced",
@@ -62,6 +62,15 @@ export const logMutants: readonly Mutant[] = [
     file: "core/log/writer.js",
     from: "this.#disk.rename(spare, this.#name);\n        this.#disk.syncFolder();",
     to: "this.#disk.rename(spare, this.#name);",
+    witness: crashPoints,
+  },
+  {
+    name: "continuedNameNotSynced",
+    row: "log",
+    what: "a segment is continued after a restart before its name is on disk",
+    file: "core/log/writer.js",
+    from: "this.#disk.syncFolder();\n        this.#name = segmentName(sequence);",
+    to: "this.#name = segmentName(sequence);",
     witness: crashPoints,
   },
   {
