@@ -9,4 +9,4 @@ export { type ChecksHealth, judgeHealth } from "./health.ts";
 export { type PauseState, pauseOverrides } from "./pause.ts";
 export { type TaskSpec, taskSpec } from "./spec.ts";
 export type { DescribedStatus } from "./status.ts";
-export type { TaskEffect, TaskInput, TaskMachine } from "./task-machine.ts";
+export type { TaskEffect, TaskInput, TaskMachine, TaskTimer } from "./task-machine.ts";

@@ -69,7 +69,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
     region: "global",
     downloader: new Downloader(defaultArtifactSettings, time),
     templates: () => Promise.reject(new Error("the job has no templates")),
-    maxKillTimeoutNs: () => 0,
+    maxKillTimeoutNs: () => 30e9,
     hostEnv: {},
     node: () => sampleNode(1),
   };
@@ -129,6 +129,24 @@ test("an agent that stops while it takes over a task does not ask about the task
   runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", recover }, time).detach();
   await time.pass(10_000);
   expect(asked).toBe(1);
+});
+
+test("the kill timeout of a task begins when its kill signal has been delivered", async () => {
+  const time = new ManualTime();
+  const sent: string[] = [];
+  const start: Driver["start"] = () => Promise.resolve({ ok: true, pid: 1 });
+  const signal: Driver["signal"] = (_runId, name) => {
+    sent.push(name);
+    return new Promise((resolve) => time.after(60_000, () => resolve(ok(undefined))));
+  };
+  const job = sampleJob({ taskGroups: [sampleGroup({ tasks: [sampleTask({ killTimeoutNs: 5e9 })] })] });
+  const runner = runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", start, signal }, time, job);
+  await time.pass(1_000);
+  runner.stop(false);
+  for (let second = 0; second < 64; second++) await time.pass(1_000);
+  expect(sent).toEqual(["SIGINT"]);
+  await time.pass(2_000);
+  expect(sent).toEqual(["SIGINT", "SIGKILL"]);
 });
 
 test("a task with a schedule starts and stops at the scheduled times", async () => {

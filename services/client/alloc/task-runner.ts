@@ -1,6 +1,14 @@
 import { createHash } from "node:crypto";
 import { assert, failureOf, type Logger } from "#core/base";
-import { type EventDraft, events, type Exit, type TaskEffect, type TaskInput, type TaskMachine } from "#core/runner";
+import {
+  type EventDraft,
+  events,
+  type Exit,
+  type TaskEffect,
+  type TaskInput,
+  type TaskMachine,
+  type TaskTimer,
+} from "#core/runner";
 import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
 import { allocPlaces, taskPlaces } from "#client/task";
 import type { TaskTemplates } from "#client/template";
@@ -49,6 +57,8 @@ export class TaskRunner implements TaskControl {
   readonly #waitingForRun: ((runId: string | undefined) => void)[] = [];
   readonly #resources: Disposable[] = [];
   #released: Promise<void> = Promise.resolve();
+  /** Resolves when the driver has delivered the latest signal, or has failed to. */
+  #signalled: Promise<void> = Promise.resolve();
   #isUnsure = false;
   #isDetached = false;
 
@@ -155,19 +165,29 @@ export class TaskRunner implements TaskControl {
       case "start":
         return void this.#start(effect.run);
       case "signal":
-        return void this.#signal(effect.run, effect.signal);
+        this.#signalled = this.#signal(effect.run, effect.signal);
+        return;
       case "recover":
         this.#isUnsure = true;
         return void this.#recover(effect.run, false);
       case "release":
         return this.#release(effect.run);
       case "arm":
-        return timers.arm(`${this.name}/${effect.timer}`, effect.delayMs, () =>
-          this.#feed({ kind: "timer", timer: effect.timer }),
-        );
+        return effect.timer === "kill" ? void this.#armKill(effect.delayMs) : this.#arm(effect.timer, effect.delayMs);
       case "disarm":
         return timers.disarm(`${this.name}/${effect.timer}`);
     }
+  }
+
+  #arm(timer: TaskTimer, delayMs: number): void {
+    this.#host.timers.arm(`${this.name}/${timer}`, delayMs, () => this.#feed({ kind: "timer", timer }));
+  }
+
+  /** Counts the kill timeout from the delivery of the kill signal, so that a slow driver does not use it up. */
+  async #armKill(delayMs: number): Promise<void> {
+    const run = this.#machine.liveRun;
+    await this.#signalled;
+    if (this.#machine.liveRun === run) this.#arm("kill", delayMs);
   }
 
   /**

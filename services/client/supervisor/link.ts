@@ -40,6 +40,8 @@ export interface RunListener {
 interface Pending {
   readonly request: Request;
   readonly settle: (result: Result<unknown>) => void;
+  /** Whether a supervisor may have received the request. It cannot be taken back then. */
+  isSent: boolean;
 }
 
 /** A connection after its greeting, with the reader that holds incomplete messages. */
@@ -67,6 +69,9 @@ const PENDING_MAX = 20_000;
 /**
  * The agent's connection to the supervisor. It starts a supervisor when the first run needs one, and another one if
  * that dies. Unanswered requests are then sent again. This is safe, because a run with a given id is started only once.
+ *
+ * A start or a signal that has been sent does not time out, because a stalled supervisor still carries it out when it
+ * continues. Reporting a failure would make the caller start the task a second time, or kill it without a grace period.
  */
 export class SupervisorLink {
   readonly #options: SupervisorLinkOptions;
@@ -75,10 +80,6 @@ export class SupervisorLink {
   readonly #listeners = new Map<string, RunListener>();
   #socket: Socket | undefined;
   #connecting: Promise<Result<void>> | undefined;
-  /** Runs whose start was reported as failed, although the supervisor may still start them. */
-  readonly #unwanted = new Set<string>();
-  #endingUnwanted: Promise<Result<void>> | undefined;
-  #unwantedRetry: TimerHandle | undefined;
   #discardingOthers: Promise<void> | undefined;
   #lastId = 0;
   /** The number of messages from the supervisor. */
@@ -109,42 +110,11 @@ export class SupervisorLink {
         "too_large",
         `the task's arguments and variables exceed ${FRAME_BYTES_MAX} bytes; pass long values in files`,
       );
-    // This run may replace an unwanted one, and the two must never run at the same time.
-    const ended = this.#unwanted.size > 0 ? await this.#endUnwanted() : ok(undefined);
-    if (!ended.ok) return ended;
     this.#listeners.set(run.runId, listener);
     const started = (await this.#ask({ op: "start", run })) as Result<RunStatus>;
-    if (!started.ok) {
-      this.#listeners.delete(run.runId);
-      this.#unwanted.add(run.runId);
-      void this.#endUnwanted();
-    } else if (started.value.exit) this.#exited(started.value);
+    if (!started.ok) this.#listeners.delete(run.runId);
+    else if (started.value.exit) this.#exited(started.value);
     return started;
-  }
-
-  /** Ends the runs whose start has failed, because a supervisor that did not answer in time may start them later. */
-  #endUnwanted(): Promise<Result<void>> {
-    this.#unwantedRetry?.cancel();
-    this.#endingUnwanted ??= this.#endUnwantedNow().then((ended) => {
-      this.#endingUnwanted = undefined;
-      if (this.#unwanted.size > 0 && !this.#isClosed)
-        this.#unwantedRetry = this.#options.timers.after(RECONNECT_MS, () => void this.#endUnwanted());
-      return ended;
-    });
-    return this.#endingUnwanted;
-  }
-
-  async #endUnwantedNow(): Promise<Result<void>> {
-    while (this.#unwanted.size > 0) {
-      const unwanted = new Set(this.#unwanted);
-      // No unwanted run can be missing from the list, because the supervisor finishes all earlier starts before it
-      // answers.
-      const listed = await this.list();
-      if (!listed.ok) return listed;
-      await Promise.all(listed.value.filter(({ runId }) => unwanted.has(runId)).map((status) => this.#discard(status)));
-      for (const runId of unwanted) this.#unwanted.delete(runId);
-    }
-    return ok(undefined);
   }
 
   /**
@@ -231,7 +201,7 @@ export class SupervisorLink {
   close(): void {
     this.#isClosed = true;
     this.#socket?.destroy();
-    this.#failPending("the agent is stopping");
+    for (const id of this.#pending.keys()) this.#settle(id, err("unavailable", "the agent is stopping"));
   }
 
   /**
@@ -249,17 +219,25 @@ export class SupervisorLink {
       return Promise.resolve(err("too_many", "too many requests to the supervisor"));
     return new Promise((resolve) => {
       const id = ++this.#lastId;
-      const timer = this.#awaitSilence(() => {
-        this.#pending.delete(id);
-        resolve(err("timeout", "the supervisor did not answer"));
-      });
+      const timer = this.#awaitSilence(() => this.#unanswered(id));
       const settle = (result: Result<unknown>): void => {
         timer.cancel();
         resolve(result);
       };
-      this.#pending.set(id, { request, settle });
-      if (this.#socket) this.#socket.write(encodeFrame({ ...request, id }));
+      const pending = { request, settle, isSent: false };
+      this.#pending.set(id, pending);
+      if (this.#socket) send(this.#socket, id, pending);
       else void this.#connect();
+    });
+  }
+
+  #unanswered(id: number): void {
+    const { request, isSent } = this.#pending.get(id) as Pending;
+    if (!isSent || (request.op !== "start" && request.op !== "signal"))
+      return this.#settle(id, err("timeout", "the supervisor did not answer"));
+    this.#options.logger.log("warn", `the supervisor has not answered a ${request.op} yet; the agent keeps waiting`, {
+      run: request.op === "start" ? request.run.runId : request.runId,
+      hint: `if it hangs, kill the process named in ${this.#places.self}; tasks keep running, and another one takes over`,
     });
   }
 
@@ -292,11 +270,12 @@ export class SupervisorLink {
   }
 
   /**
-   * Fails the pending requests. If there are runs, tries to connect again later, because a supervisor must read their
-   * output.
+   * Fails the pending requests, except for starts that the last supervisor may have carried out. If there are runs,
+   * tries to connect again later, because a supervisor must read their output.
    */
   #failed(message: string): void {
-    this.#failPending(message);
+    for (const [id, { request, isSent }] of this.#pending)
+      if (!isSent || request.op !== "start") this.#settle(id, err("unavailable", message));
     if (this.#listeners.size === 0 || this.#isClosed) return;
     this.#options.timers.after(RECONNECT_MS, () => {
       if (this.#socket === undefined && !this.#isClosed) void this.#connect();
@@ -352,7 +331,7 @@ export class SupervisorLink {
     socket.on("data", (chunk: Buffer) => this.#received(socket, reader, chunk));
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#lost());
-    for (const [id, { request }] of this.#pending) socket.write(encodeFrame({ ...request, id }));
+    for (const [id, pending] of this.#pending) send(socket, id, pending);
     if (this.#listeners.size > 0) void this.#catchUp();
   }
 
@@ -393,9 +372,7 @@ export class SupervisorLink {
   }
 
   #answered(answer: Answer): void {
-    const pending = this.#pending.get(answer.id);
-    this.#pending.delete(answer.id);
-    pending?.settle(answer.ok ? ok(answer.value) : err(answer.code ?? "io", answer.message));
+    this.#settle(answer.id, answer.ok ? ok(answer.value) : err(answer.code ?? "io", answer.message));
   }
 
   #heard(message: Event): void {
@@ -411,10 +388,15 @@ export class SupervisorLink {
     listener.exited(status.exit);
   }
 
-  #failPending(message: string): void {
-    for (const { settle } of this.#pending.values()) settle(err("unavailable", message));
-    this.#pending.clear();
+  #settle(id: number, result: Result<unknown>): void {
+    this.#pending.get(id)?.settle(result);
+    this.#pending.delete(id);
   }
+}
+
+function send(socket: Socket, id: number, pending: Pending): void {
+  pending.isSent = true;
+  socket.write(encodeFrame({ ...pending.request, id }));
 }
 
 function open(path: string): Promise<Socket | undefined> {

@@ -258,46 +258,54 @@ test("a run is started only once, no matter how often it is requested", async ()
   expect(second).toEqual(first);
 });
 
-test("a run whose start timed out is removed if the supervisor still starts it later", async () => {
+test("starts and signals wait for a stalled supervisor, which carries them out once", async () => {
   await start("first", "exec sleep 100");
   const { pid } = supervisorIdentity() as ProcessIdentity;
   process.kill(pid, "SIGSTOP");
-  speed = 100;
-  const given = await link.start(request("late", `echo here > ${directory}/late; exec sleep 100`), {
-    exited: () => {},
+  speed = 1000;
+  const starting = link.start(request("late", "echo ran >> late; exit 3"), {
+    exited: (exit) => exits.set("late", exit),
   });
-  expect(given).toMatchObject({ ok: false, failure: { message: "the supervisor did not answer" } });
+  const signalling = link.signal("first", 15);
+  const unanswered = await link.list();
   speed = 1;
   process.kill(pid, "SIGCONT");
-  await eventually("the late run has ended", async () => {
-    const ids = (await listed()).map(({ runId }) => runId);
-    return existsSync(join(directory, "late")) && ids.join() === "first";
-  });
+  expect(unanswered).toMatchObject({ failure: { code: "timeout" } });
+  expect(await Promise.all([starting, signalling])).toMatchObject([{ ok: true }, { ok: true }]);
+  expect(await exitOf("late")).toEqual({ code: 3, signal: 0 });
+  expect(readFileSync(join(directory, "late"), "utf8")).toBe("ran\n");
 });
 
-test("the retry of a start that timed out waits until the abandoned run has ended", async () => {
+test("a start that a supervisor may have received stays open while no other supervisor can be started", async () => {
+  const entry = join(directory, "entry.mjs");
+  const working = `await import(${JSON.stringify(SUPERVISOR)});`;
+  writeFileSync(entry, working);
+  link.close();
+  link = newLink(entry);
   await start("first", "exec sleep 100");
   const { pid } = supervisorIdentity() as ProcessIdentity;
   process.kill(pid, "SIGSTOP");
-  speed = 100;
-  const giving = link.start(request("late", "exec sleep 100"), { exited: () => {} });
+  const starting = link.start(request("open", "exit 3"), { exited: (exit) => exits.set("open", exit) });
+  const signalling = link.signal("first", 15);
+  writeFileSync(entry, "setTimeout(() => {}, 1000);");
+  speed = 1000;
+  process.kill(pid, "SIGKILL");
+  expect(await signalling).toMatchObject({ failure: { code: "unavailable" } });
+  writeFileSync(entry, working);
   speed = 1;
-  expect((await giving).ok).toBe(false);
-  const repeating = start("repeated", `test ! -e ${directory}/supervisor/runs/late.json`);
-  process.kill(pid, "SIGCONT");
-  await repeating;
-  expect(await exitOf("repeated")).toEqual({ code: 0, signal: 0 });
+  expect(await starting).toMatchObject({ ok: true });
+  expect(await exitOf("open")).toEqual({ code: 3, signal: 0 });
 });
 
-test("a start does not time out because the agent itself was suspended", async () => {
+test("a request does not time out because the agent itself was suspended", async () => {
   await start("first", "exec sleep 100");
   // Continue in the phase of the event loop after which timers run before any input is read.
   await nextIteration();
   speed = 10;
-  const starting = link.start(request("paused", "exec sleep 100"), { exited: () => {} });
+  const listing = link.list();
   speed = 1;
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
-  expect(await starting).toMatchObject({ ok: true });
+  expect(await listing).toMatchObject({ ok: true });
 });
 
 test("no start times out while the supervisor works through many of them", async () => {
