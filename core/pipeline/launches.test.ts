@@ -167,6 +167,31 @@ describe("a periodic job", () => {
     expect(region.until("2026-05-04T12:00:00Z")).toHaveLength(2);
   });
 
+  test("continues when a clock that was ahead is corrected, and does not repeat the early launches", () => {
+    const region = new Region("2026-05-04T10:00:30Z");
+    region.register("a", { specs: ["*/10 * * * *"] });
+    region.nowMs = Date.parse("2026-05-04T10:35:00Z");
+    expect(region.until("2026-05-04T10:40:00Z")).toEqual([
+      `10:35:01 a/periodic-${at("10:10:00")}`,
+      `10:40:00 a/periodic-${at("10:40:00")}`,
+    ]);
+    region.nowMs = Date.parse("2026-05-04T10:06:00Z");
+    region.changeLeader();
+    expect(region.until("2026-05-04T10:50:00Z")).toEqual(
+      ["10:20:00", "10:30:00", "10:50:00"].map((time) => `${time} a/periodic-${at(time)}`),
+    );
+  });
+
+  test("is launched on schedule even if it was launched by hand in the same second", () => {
+    const region = new Region("2026-05-04T10:00:30Z");
+    region.register("a", { specs: ["@hourly"] });
+    region.nowMs = Date.parse("2026-05-04T11:00:00Z");
+    const launch = { namespace: "default", jobId: "a", launchMs: region.nowMs, afterMs: 0, isForced: true };
+    region.apply({ name: "periodicLaunches", payload: { launches: [{ ...launch, evaluationId: "1" }] } });
+    region.changeLeader();
+    expect(region.look()).toEqual([`11:00:00 a/periodic-${at("11:00:01")}`]);
+  });
+
   test("that is also parameterized passes its schedule on to each dispatched job", () => {
     const region = new Region("2026-05-04T10:00:30Z");
     region.register("a", { specs: ["@hourly"] }, { parameterizedJob: empty(ParameterizedJobConfig) });

@@ -1,10 +1,7 @@
 import { Heap } from "#core/base";
 import type { DueLaunch } from "#core/fsm";
-import { isScheduled, type Job, nextPeriodicLaunchMs } from "#core/model";
-import { rowKey, type Store } from "#core/store";
-
-/** A stored time that is further in the future than this was written while a clock was wrong, and is ignored. */
-const AHEAD_MAX_MS = 24 * 3_600_000;
+import { isScheduled, type Job } from "#core/model";
+import { dueLaunchMs, rowKey, type Store } from "#core/store";
 
 /** The maximum number of launches in one log entry. */
 const AT_ONCE_MAX = 200;
@@ -37,10 +34,8 @@ export class Launches {
     this.#next.delete(key);
     const job = store.job(namespace, jobId);
     if (!job || !isScheduled(job)) return;
-    // A job without a stored time was registered before Drover stored these times. Its schedule starts from now.
     const afterMs = store.periodicLaunch(namespace, jobId)?.decidedUntilMs ?? 0;
-    const isUsable = afterMs > 0 && afterMs < nowMs + AHEAD_MAX_MS;
-    const launchMs = nextPeriodicLaunchMs(job.periodic, isUsable ? afterMs : nowMs);
+    const launchMs = dueLaunchMs(store, job, nowMs);
     if (launchMs !== undefined) this.#add({ key, namespace, jobId, launchMs, afterMs, isForced: false });
   }
 

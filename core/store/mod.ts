@@ -19,6 +19,7 @@ export {
   type ScoreName,
   writePlacementRow,
 } from "./placement-batch.ts";
+export { dueLaunchMs } from "./due-launch.ts";
 export { wouldOverlap } from "./overlap.ts";
 export { type HostPort } from "./port-set.ts";
 export type { QuotaAccount } from "./quota-account.ts";

@@ -229,6 +229,19 @@ test.each([
 });
 
 test.each([
+  [2, 1, "has already handled"],
+  [120, -119, "waits for its schedule"],
+])("a periodic job names its real next launch after the clock went back by %i minutes", (back, next, text) => {
+  const periodic = empty(PeriodicConfig, { enabled: true, spec: "* * * * *", specType: "cron" });
+  const { store } = regionBook([], [sampleJob({ type: "batch", periodic })]);
+  const decidedUntilMs = Date.parse("2026-05-04T10:00:00Z");
+  store.putPeriodicLaunch({ namespace: "default", jobId: "web", decidedUntilMs, createIndex: 1, modifyIndex: 1 });
+  expect(explain(store, decidedUntilMs - back * 60_000).waits).toMatchObject([
+    { untilMs: decidedUntilMs + next * 60_000, message: expect.stringContaining(text) as string },
+  ]);
+});
+
+test.each([
   [
     "scheduled_pause",
     "is outside the hours of its schedule. Start it now with `drover alloc pause -state=run ID trade`.",

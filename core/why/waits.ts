@@ -1,7 +1,7 @@
 import { shortId } from "#core/base";
 import { hasEnded, isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
+import { dueLaunchMs, isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
@@ -28,7 +28,9 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
     });
   }
   if (job.periodic === null) return undefined;
-  const untilMs = nextPeriodicLaunchMs(job.periodic, nowMs) ?? null;
+  const scheduledMs = nextPeriodicLaunchMs(job.periodic, nowMs);
+  const dueMs = dueLaunchMs(store, job, nowMs);
+  const untilMs = scheduledMs === undefined || dueMs === undefined ? null : Math.max(scheduledMs, dueMs);
   if (!job.periodic.enabled) {
     const remedy = "Set `enabled = true` in its `periodic` block.";
     return empty(JobWait, { kind: "periodic", message: "The schedule of the job is switched off.", remedy });
@@ -38,10 +40,15 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
     const remedy = `Find it with ${jobCommand("job status", job)}, and wait for it or stop it.`;
     return empty(JobWait, { kind: "overlap", message, remedy });
   }
-  const message =
-    untilMs === null ? "The schedule of the job has no further launch." : "The job waits for its schedule.";
+  const message = scheduleText(scheduledMs, untilMs);
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
   return empty(JobWait, { kind: "periodic", message, remedy, untilMs });
+}
+
+function scheduleText(scheduledMs: number | undefined, untilMs: number | null): string {
+  if (untilMs === null) return "The schedule of the job has no further launch.";
+  if (untilMs === scheduledMs) return "The job waits for its schedule.";
+  return "A leader whose clock was ahead has already handled the next launch, so the job waits for a later one.";
 }
 
 function stoppedWait({ allocations }: Store, job: Job): JobWait {

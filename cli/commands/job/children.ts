@@ -1,5 +1,13 @@
 import { ok, type Result } from "#core/base";
-import { isParameterized, isScheduled, type Job, JobListStub, JobSummary, nextPeriodicLaunchMs } from "#core/model";
+import {
+  isParameterized,
+  isScheduled,
+  type Job,
+  JobExplanation,
+  JobListStub,
+  JobSummary,
+  nextPeriodicLaunchMs,
+} from "#core/model";
 import { columns, keyValues, timestamp } from "#cli/render";
 import { type Context, fail } from "#cli/shell";
 import { statusText } from "./find.ts";
@@ -9,6 +17,18 @@ import { regionsText } from "./follow-rollout.ts";
 export function nextLaunch(job: Job, nowMs: number): string | undefined {
   const nextMs = isScheduled(job) ? nextPeriodicLaunchMs(job.periodic, nowMs) : undefined;
   return nextMs === undefined ? undefined : timestamp(nextMs);
+}
+
+/**
+ * Does the same as `nextLaunch`, but prefers the answer of the servers. Only they know which launches they have already
+ * handled while a clock was ahead.
+ */
+export async function readNextLaunch({ api, nowMs }: Context, job: Job): Promise<string | undefined> {
+  if (!isScheduled(job)) return undefined;
+  const options = { params: { id: job.id }, query: { namespace: job.namespace } };
+  const explained = await api.read("job.why", JobExplanation, options);
+  const untilMs = explained.ok ? explained.value.waits?.find(({ kind }) => kind === "periodic")?.untilMs : undefined;
+  return untilMs ? timestamp(untilMs) : nextLaunch(job, nowMs());
 }
 
 /** Shows the jobs that a periodic or parameterized job has created. */

@@ -30,7 +30,7 @@ import {
   uiHint,
   wantsAllRegions,
 } from "#cli/shell";
-import { nextLaunch, showChildren } from "./children.ts";
+import { readNextLaunch, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { regionsText } from "./follow-rollout.ts";
 import { latestDeployment } from "./latest-deployment.ts";
@@ -123,14 +123,14 @@ async function show(context: Context, wanted: string): Promise<number> {
   const job = await context.api.read("job.read", Job, { params, query });
   if (!job.ok) return fail(context, "Error querying job: ", job.failure);
   const isShort = context.flags.bool("short");
-  if (isShort || isParent(job.value)) context.io.out(`${basics(job.value, context)}\n`);
+  if (isShort || isParent(job.value)) context.io.out(`${await basics(job.value, context)}\n`);
   const code = isShort ? 0 : await (isParent(job.value) ? showChildren : showDetails)(context, job.value);
   if (code !== 0) return code;
   await uiHint(context, "View job details and metrics", jobPage(job.value));
   return 0;
 }
 
-function basics(job: Job, { flags, nowMs }: Context): string {
+async function basics(job: Job, context: Context): Promise<string> {
   const pairs: (readonly [string, string | number | boolean])[] = [
     ["ID", job.id],
     ["Name", job.name],
@@ -144,8 +144,8 @@ function basics(job: Job, { flags, nowMs }: Context): string {
     ["Periodic", job.periodic !== null],
     ["Parameterized", isParameterized(job)],
   ];
-  if (job.periodic !== null) pairs.push(["Next Periodic Launch", nextLaunch(job, nowMs()) ?? "none"]);
-  const inert = flags.bool("verbose") ? inertBlocks(job) : [];
+  if (job.periodic !== null) pairs.push(["Next Periodic Launch", (await readNextLaunch(context, job)) ?? "none"]);
+  const inert = context.flags.bool("verbose") ? inertBlocks(job) : [];
   if (inert.length > 0) pairs.push(["Not acted on", inert.join(", ")]);
   return keyValues(pairs);
 }
@@ -186,7 +186,7 @@ async function showDetails(context: Context, job: Job): Promise<number> {
     Actions: actionTable(job),
     Allocations: allocationsOf(allocs.value, verbose, context.nowMs()),
   }).flatMap(([title, text]) => (text === undefined ? [] : `\n${title}\n${text}\n`));
-  io.out(`${basics(job, context)}\n${sections.join("")}`);
+  io.out(`${await basics(job, context)}\n${sections.join("")}`);
   if (blocked !== undefined) hintAtWhy(context, job);
   return 0;
 }
