@@ -10,6 +10,7 @@ import { AdmissionPolicies, Jobs, PolicyEvaluator } from "#server/jobs";
 import { ManualTime } from "#test/clients";
 import { attachQuota, logBook, putQuota, regionBook, sampleNode, sizedJob } from "#test/models";
 import { until } from "#test/support";
+import { situationOf } from "./situation.ts";
 
 type JobsPorts = ConstructorParameters<typeof Jobs>[0];
 
@@ -121,6 +122,17 @@ test("a new leader keeps the cooldown and the decisions, and evaluations alone w
   expect(await region.after(45)).toMatchObject({ count: 4, state: "waiting", reason: reason("cooldown"), events });
   expect(await region.after(25)).toMatchObject({ count: 6 });
   expect(region.writes).toBe(2);
+});
+
+test("a change that was dated by a clock that ran ahead does not prolong the cooldown", async () => {
+  const region = new Region(jobWith(wanted));
+  region.wanted = 4;
+  expect(await region.after(20)).toMatchObject({ count: 4 });
+  const { store } = region.book;
+  const job = store.job("default", "web") as Job;
+  const sinceScaledMs = (backMs: number) =>
+    situationOf(store, job, job.taskGroups?.[0] as TaskGroup, region.clock.nowMs() - backMs).sinceScaledMs;
+  expect([sinceScaledMs(30_000), sinceScaledMs(7_200_000)]).toEqual([0, Infinity]);
 });
 
 test("an outage and a dry run change nothing, and each is recorded once", async () => {

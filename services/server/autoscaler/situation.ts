@@ -7,6 +7,8 @@ import type { Store } from "#core/store";
 /** The Nomad Autoscaler puts this key into the metadata of its events. */
 const RIVAL_MARK = "nomad_policy_id";
 const RIVAL_MS = 24 * 3_600_000;
+/** An event that is further in the future was dated by a wrong clock, and starts no cooldown. */
+const AHEAD_MAX_MS = 60_000;
 
 export function eventsOf(store: Store, { namespace, id }: Job, group: string): readonly ScalingEvent[] {
   return ownMember(store.scalingEventsOf(namespace, id)?.groups ?? {}, group) ?? [];
@@ -28,7 +30,7 @@ export function situationOf(store: Store, job: Job, group: TaskGroup, nowMs: num
     max: group.scaling?.max ?? group.count,
     running: counts?.of("run", "running") ?? 0,
     starting: counts?.of("run", "pending") ?? 0,
-    sinceScaledMs: scaled ? Math.max(0, nowMs - scaled.timeMs) : Infinity,
+    sinceScaledMs: scaled && scaled.timeMs < nowMs + AHEAD_MAX_MS ? Math.max(0, nowMs - scaled.timeMs) : Infinity,
     quotaMax: (counts?.live ?? 0) + roomInQuota(store, job, group),
     hold: holdOf(store, job),
   };
