@@ -140,7 +140,7 @@ export function serverIdentity(directory: DataDirectory, random: Random): Result
       serverId: known?.serverId ?? uuidFrom(random),
       incarnation: (known?.incarnation ?? 0) + 1,
     };
-    writeWhole(path, `${JSON.stringify(identity)}\n`);
+    writeIdentity(path, JSON.stringify(identity));
     return ok(identity);
   } catch (error) {
     if (isOutOfSpace(error))
@@ -148,6 +148,19 @@ export function serverIdentity(directory: DataDirectory, random: Random): Result
     return err("corrupt", `${path}: ${failureOf(error).message}`, {
       hint: "this file contains the identity of the server; restore it, or start with an empty data_dir",
     });
+  }
+}
+
+/**
+ * A full disk has no room for a second file, so the existing one is then overwritten. It fits into one sector, which a
+ * disk writes completely or not at all.
+ */
+function writeIdentity(path: string, json: string): void {
+  try {
+    writeWhole(path, `${json}\n`);
+  } catch (error) {
+    if (!isOutOfSpace(error) || !existsSync(path)) throw error;
+    writeFileSync(path, `${json.padEnd(statSync(path).size - 1)}\n`, { flag: "r+", flush: true });
   }
 }
 

@@ -66,18 +66,17 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     await until("a write is accepted", async () => (await register("after")).ok);
   });
 
-  test("does not start without space for its log, and has every accepted job once space is freed", async () => {
+  test("restarts on a full disk with every accepted job, and accepts writes once space is freed", async () => {
     await agent.kill();
     disk.fill();
     for (const name of readdirSync(join(data, "server/raft")))
       if (name.startsWith("spare")) rmSync(join(data, "server/raft", name));
     disk.fill();
-    await expect(AgentProcess.start(args, folder, undefined, "health")).rejects.toThrow(
-      /no space left[^]*hint: free some space on the disk of .*data, then start the agent again/,
-    );
-    disk.free();
     agent = await AgentProcess.start(args, folder, undefined, "health");
     const found = await agent.call<{ ID: string }[]>("/v1/jobs");
     expect(found.map((job) => job.ID).toSorted()).toEqual(accepted.toSorted());
+    expect((await register("early")).status).toBe(503);
+    disk.free();
+    await until("a write is accepted", async () => (await register("last")).ok);
   });
 });
