@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, statSync,
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { err, failureOf, ok, type Random, type Result, uuidFrom } from "#core/base";
+import { syncFolder } from "#client/state";
 import { isOutOfSpace } from "#server/log";
 import { lockDataDirectory } from "./data-lock.ts";
 
@@ -167,4 +168,5 @@ function writeIdentity(path: string, json: string): void {
 function writeWhole(path: string, text: string): void {
   writeFileSync(`${path}.tmp`, text, { mode: 0o600, flush: true } as never);
   renameSync(`${path}.tmp`, path);
+  syncFolder(dirname(path));
 }

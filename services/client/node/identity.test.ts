@@ -1,7 +1,8 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import fs, { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { MemoryLogger, realRandom } from "#test/clients";
 import { loadIdentity } from "./identity.ts";
 
@@ -23,6 +24,18 @@ function load(): string {
 test("a node has the same identity after every start", () => {
   expect(load()).toBe(load());
   expect(logger.lines).toEqual([]);
+});
+
+test("a new identity and its name are synced before it is used", () => {
+  const synced: number[] = [];
+  const spy = vi.spyOn(fs, "fsyncSync").mockImplementation((file) => void synced.push(fs.fstatSync(file).ino));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  load();
+  expect(synced.slice(-2)).toEqual([join(folder, "node.json"), folder].map((path) => fs.statSync(path).ino));
 });
 
 test("a damaged identity file is set aside and replaced by its copy", () => {

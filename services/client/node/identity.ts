@@ -1,7 +1,7 @@
 import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { isUuid, type Logger, ok, type Random, type Result, Secret, uuidFrom } from "#core/base";
-import { readOrSetAside, writeChecked } from "#client/state";
+import { readOrSetAside, writeDurably } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
 const FILE = "node.json";
@@ -47,8 +47,8 @@ export function loadIdentity(stateDirectory: string, random: Random, logger: Log
 export function saveIdentity(stateDirectory: string, identity: NodeIdentity): Result<void> {
   const { id, secretId, dynamicMeta } = identity;
   const stored: Stored = { id, secretId: secretId.reveal("disk"), dynamicMeta };
-  const written = writeChecked(join(stateDirectory, COPY), VERSIONS.current, stored);
-  return written.ok ? writeChecked(join(stateDirectory, FILE), VERSIONS.current, stored) : written;
+  const written = writeDurably(join(stateDirectory, COPY), VERSIONS.current, stored);
+  return written.ok ? writeDurably(join(stateDirectory, FILE), VERSIONS.current, stored) : written;
 }
 
 function saved(stateDirectory: string, identity: NodeIdentity): Result<NodeIdentity> {

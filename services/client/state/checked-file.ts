@@ -1,4 +1,14 @@
-import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  closeSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
 import { crc32c, err, type Logger, ok, type Result } from "#core/base";
 
 /** The versions of a file that this program can read. It refuses newer and older ones. */
@@ -20,16 +30,35 @@ const SIZE_MAX = 64 * 1024 * 1024;
  * damage after a power failure.
  */
 export function writeChecked(path: string, version: number, body: unknown): Result<void> {
-  const record = recordOf(version, body);
+  return replace(path, recordOf(version, body), { flush: false });
+}
+
+/** Does the same as `writeChecked`, but returns only when the new file would survive a power failure. */
+export function writeDurably(path: string, version: number, body: unknown): Result<void> {
+  return replace(path, recordOf(version, body), { flush: true });
+}
+
+function replace(path: string, record: string, { flush }: { readonly flush: boolean }): Result<void> {
   const beside = `${path}.new`;
   try {
-    writeFileSync(beside, record, { mode: 0o600 });
+    writeFileSync(beside, record, { mode: 0o600, flush });
     renameSync(beside, path);
+    if (flush) syncFolder(dirname(path));
     return ok(undefined);
   } catch (cause) {
     // Remove the incomplete file. On a full disk, it would use up the last free space.
     rmSync(beside, { force: true });
     return err("io", `cannot write ${path}: ${(cause as Error).message}`, { cause: cause as Error });
+  }
+}
+
+/** Makes the names of the files in a folder survive a power failure. */
+export function syncFolder(path: string): void {
+  const descriptor = openSync(path, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }
 
