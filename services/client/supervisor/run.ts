@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { accessSync, constants, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
+import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { err, failureOf, ok, type Result } from "#core/base";
@@ -243,8 +244,10 @@ export class Run {
     for (let waitedMs = 0; waitedMs < PID_WAIT_MS; waitedMs += 2) {
       this.#findTask();
       if (this.#pid !== 0) return ok(undefined);
-      if (this.#shellStatus !== undefined)
-        return err("io", "the shell of the task cannot write to the supervisor's folder");
+      if (this.#shellStatus !== undefined) {
+        const folder = dirname(this.#places.pid);
+        return err("io", `the shell of the task cannot write to ${folder}; check whether that disk is full`);
+      }
       await sleep(2);
     }
     return err("timeout", "the shell of the task did not report its pid");

@@ -99,8 +99,9 @@ export class Supervisor implements RunWatcher {
     this.#isIdentityRecorded = writeChecked(this.#places.self, 1, identify(process.pid)).ok;
   }
 
+  /** The answer to a start reports what has happened until then, because the task of a failed start never ran. */
   exited(run: Run): void {
-    this.#tell({ event: "exited", status: run.status });
+    if (this.#runs.get(run.status.runId) === run) this.#tell({ event: "exited", status: run.status });
   }
 
   outputLost(runId: string, bytes: number, cause: string): void {

@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -250,6 +251,13 @@ test.runIf(process.platform === "linux")("a supervisor that cannot open files le
   limitFiles(256);
   expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid, shell: expect.any(Object) as object }]);
   expect(isSame(task)).toBe(true);
+});
+
+test("a run whose shell cannot write its files fails to start, and no exit is reported", async () => {
+  await listed();
+  for (const name of ["full.pid", "full.exit"]) symlinkSync("nowhere/file", join(directory, "supervisor/runs", name));
+  await expect(start("full", "exit 0")).rejects.toThrow(/cannot write to .*runs; check whether that disk is full/);
+  expect(exits.has("full")).toBe(false);
 });
 
 test("a run is started only once, no matter how often it is requested", async () => {
