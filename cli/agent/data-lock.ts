@@ -2,6 +2,7 @@ import { readdirSync, readlinkSync, rmSync, statSync, symlinkSync } from "node:f
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
+import { isOutOfSpace } from "#server/log";
 
 interface Holder extends ProcessIdentity {
   /** The inode of the folder. If it differs, the lock was copied along with the directory and does not count. */
@@ -9,6 +10,8 @@ interface Holder extends ProcessIdentity {
 }
 
 const LOCK_NAME = /^lock\.(\d+)$/;
+/** A link that reserves the room for the next lock, so that an agent can restart without a free inode or block. */
+const SPARE_NAME = "lock.spare";
 
 /**
  * Locks the data directory for this process until it exits. Two agents on one directory would each write their own log,
@@ -31,11 +34,14 @@ export function lockDataDirectory(root: string): Result<void> {
         hint: "stop that agent first, or give this one another data_dir",
       });
     const own = newest + 1;
-    if (!create(root, own, { ...identify(process.pid), folder })) continue;
+    const target = JSON.stringify({ ...identify(process.pid), folder });
+    if (!create(root, own, target)) continue;
     const isNewest = newestLock(root) === own;
     const removable = isNewest ? lockNumbers(root).filter((number) => number < own) : [own];
     for (const number of removable) rmSync(pathOf(root, number), { force: true });
-    if (isNewest) return ok(undefined);
+    if (!isNewest) continue;
+    reserveRoom(root, target);
+    return ok(undefined);
   }
 }
 
@@ -61,9 +67,28 @@ function readHolder(root: string, number: number): Holder | undefined {
 }
 
 /** Creates a lock. Returns false if another process was faster. */
-function create(root: string, number: number, holder: Partial<Holder>): boolean {
+function create(root: string, number: number, target: string): boolean {
   try {
-    symlinkSync(JSON.stringify(holder), pathOf(root, number));
+    return link(target, pathOf(root, number));
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+    rmSync(join(root, SPARE_NAME), { force: true });
+    return link(target, pathOf(root, number));
+  }
+}
+
+function reserveRoom(root: string, target: string): void {
+  try {
+    link(target, join(root, SPARE_NAME));
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+  }
+}
+
+/** Returns false if the path exists already. */
+function link(target: string, path: string): boolean {
+  try {
+    symlinkSync(target, path);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;

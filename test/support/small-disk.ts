@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -24,6 +24,14 @@ export class SmallDisk {
     const file = join(this.path, `ballast-${this.#ballast.length}`);
     this.#ballast.push(file);
     writeFileSync(file, Buffer.alloc(bavail * bsize));
+  }
+
+  /** Limits the number of files to the current one, and returns a function that lifts the limit again. */
+  useUpInodes(): () => void {
+    const { files, ffree } = statfsSync(this.path);
+    const limit = (count: number) => void execFileSync("mount", ["-o", `remount,nr_inodes=${count}`, this.path]);
+    limit(files - ffree);
+    return () => limit(files);
   }
 
   /** Frees the space that `fill` has used. */

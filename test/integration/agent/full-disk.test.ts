@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { AgentProcess, killStrays, registerLargeJob, SmallDisk, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-full-disk-"));
@@ -78,5 +78,14 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     expect((await register("early")).status).toBe(503);
     disk.free();
     await until("a write is accepted", async () => (await register("last")).ok);
+  });
+
+  test("restarts again and again without a free inode", async () => {
+    onTestFinished(disk.useUpInodes());
+    for (let times = 0; times < 2; times++) {
+      await agent.kill();
+      agent = await AgentProcess.start(args, folder, undefined, "health");
+    }
+    expect(await agent.call<unknown[]>("/v1/jobs")).toHaveLength(accepted.length);
   });
 });
