@@ -4,11 +4,23 @@ import { join } from "node:path";
 /** The folder in which `.ci/components` installs the real programs that tests use. */
 const home = process.env["DROVER_COMPONENTS"] ?? "/opt/drover-components";
 
+type ComponentName =
+  | "ansible-playbook"
+  | "bao"
+  | "chromium"
+  | "consul"
+  | "envoy"
+  | "go"
+  | "minio"
+  | "packer"
+  | "prometheus"
+  | "promtool"
+  | "terraform"
+  | "vmlinuz";
+
 /** Returns the path of a real program, or undefined if it is not installed. In CI, a missing program is an error. */
-export function component(
-  name: "bao" | "chromium" | "consul" | "envoy" | "go" | "minio" | "prometheus" | "promtool" | "vmlinuz",
-): string | undefined {
-  const named = process.env[`DROVER_${name.toUpperCase()}`];
+export function component(name: ComponentName): string | undefined {
+  const named = process.env[`DROVER_${name.toUpperCase().replace("-", "_")}`];
   const path = named ?? (name === "chromium" ? "/usr/bin/chromium" : join(home, "bin", name));
   if (existsSync(path)) return path;
   if (process.env["CI"]) throw new Error(`${path} is missing: .ci/components installs it`);
