@@ -1,0 +1,76 @@
+# One region on Google Cloud, with three servers and two clients.
+# docs/terraform.md explains how to use it. The tests do not apply it to a real cloud.
+
+terraform {
+  required_version = ">= 1.9"
+
+  required_providers {
+    google = { source = "hashicorp/google", version = "~> 7.0" }
+  }
+}
+
+variable "package" {
+  description = "The address of Drover's .deb file for amd64, and its checksum from SHA256SUMS."
+  type        = object({ url = string, sha256 = string })
+}
+
+variable "admin_cidr" {
+  description = "The public address of this machine, such as 203.0.113.7/32. The API admits nobody else."
+  type        = string
+}
+
+variable "project" {
+  description = "The id of the Google Cloud project."
+  type        = string
+}
+
+module "trust" {
+  source = "../../modules/trust"
+}
+
+module "us" {
+  source = "../../modules/gcp"
+
+  project = var.project
+  zones   = ["us-east1-b", "us-east1-c", "us-east1-d"]
+
+  region            = "us"
+  trust             = module.trust.trust
+  package           = var.package
+  servers           = { count = 3 }
+  client_pools      = { default = { count = 2 } }
+  api_cidrs         = [var.admin_cidr]
+  application_ports = [80]
+}
+
+module "bootstrap" {
+  source = "../../modules/bootstrap"
+
+  api = module.us.api
+}
+
+output "address" {
+  description = "The value for DROVER_ADDR."
+  value       = module.us.api.address
+}
+
+output "ca_cert_pem" {
+  description = "The content of the file that DROVER_CACERT names."
+  value       = module.us.api.ca_cert_pem
+}
+
+output "token" {
+  description = "The value for DROVER_TOKEN."
+  value       = module.bootstrap.token
+  sensitive   = true
+}
+
+output "application_host" {
+  description = "Where port 80 of the clients answers."
+  value       = module.us.application_host
+}
+
+output "outdated_machines" {
+  description = "The machines that ../../roll would replace."
+  value       = module.us.outdated_machines
+}

@@ -1,0 +1,8 @@
+terraform {
+  required_version = ">= 1.9"
+
+  required_providers {
+    azurerm = { source = "hashicorp/azurerm", version = "~> 4.42" }
+    tls     = { source = "hashicorp/tls", version = "~> 4.0" }
+  }
+}
