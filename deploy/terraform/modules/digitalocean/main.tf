@@ -38,7 +38,7 @@ locals {
   machines = module.region.machines
 }
 
-# DigitalOcean encrypts volumes, but not the disks of droplets. prepare.sh puts the data and the secrets here.
+# DigitalOcean promises encryption for volumes, so prepare.sh puts the data and the secrets here.
 resource "digitalocean_volume" "encrypted" {
   for_each = local.machines
 
