@@ -9,6 +9,7 @@ module "region" {
   servers           = var.servers
   client_pools      = var.client_pools
   api_cidrs         = var.api_cidrs
+  api_dns_names     = var.api_dns_names
   application_ports = var.application_ports
   application_cidrs = var.application_cidrs
   ssh               = var.ssh

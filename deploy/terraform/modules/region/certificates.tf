@@ -1,5 +1,6 @@
 locals {
   ca_cert_pem = nonsensitive(var.trust.ca_cert_pem)
+  dns_names   = { server = compact(concat([var.balancer.dns_name], var.api_dns_names)), client = [] }
 }
 
 resource "tls_private_key" "agent" {
@@ -13,7 +14,7 @@ resource "tls_cert_request" "agent" {
   for_each = local.roles
 
   private_key_pem = tls_private_key.agent[each.key].private_key_pem
-  dns_names       = compact(["${each.key}.${var.region}.drover", "localhost", each.key == "server" ? var.balancer.dns_name : null])
+  dns_names       = concat(["${each.key}.${var.region}.drover", "localhost"], local.dns_names[each.key])
   ip_addresses    = compact(["127.0.0.1", each.key == "server" ? var.balancer.address : null])
 
   subject {

@@ -5,6 +5,7 @@ locals {
     region               = var.region
     server_count         = var.servers.count
     authoritative_region = var.federation == null ? var.region : var.federation.authoritative_region
+    dns_names            = local.dns_names[machine.role]
     public_address       = machine.role == "server" && local.uses_public_addresses ? var.server_addresses[name] : ""
     private_interface    = var.cloud.private_interface
     join                 = machine.role == "server" ? concat(local.own_join, local.foreign_join) : local.own_join

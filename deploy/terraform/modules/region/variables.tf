@@ -100,6 +100,17 @@ variable "api_cidrs" {
   }
 }
 
+variable "api_dns_names" {
+  description = "Your own DNS names for the API. The servers accept them and have them in their certificate. You create the records."
+  type        = list(string)
+  default     = []
+
+  validation {
+    condition     = alltrue([for name in var.api_dns_names : can(regex("^[a-z0-9][a-z0-9.-]*$", name))])
+    error_message = "api_dns_names must contain lowercase names such as drover.example.com, without wildcards or ports."
+  }
+}
+
 variable "application_ports" {
   description = "The TCP ports that the load balancer passes on to the same port of the clients."
   type        = set(number)
