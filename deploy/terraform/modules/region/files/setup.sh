@@ -64,8 +64,10 @@ for file in "$work"/files/*; do
   has_changed=true
 done
 
-if ! systemctl is-enabled --quiet "$unit"; then
+# The agent is started only once, so that it stays off if an operator turns it off.
+if [[ ! -e /var/lib/drover-setup/started ]]; then
   systemctl enable --now "$unit"
+  touch /var/lib/drover-setup/started
 elif $has_changed && systemctl is-active --quiet "$unit"; then
   systemctl reload "$unit"
 fi
