@@ -28,6 +28,11 @@ api() {
   fi
 }
 
+# Prints autopilot's view of the servers. It calls them NAME.REGION, and Terraform only NAME.
+server_health() {
+  api operator/autopilot/health | jq '.Servers[].Name |= split(".")[0]'
+}
+
 # Repeats a command until it succeeds, for at most the given number of seconds.
 wait_until() {
   local deadline=$((SECONDS + $1))

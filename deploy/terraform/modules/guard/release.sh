@@ -13,11 +13,11 @@ health_shows() {
 }
 
 release_server() {
-  health=$(api operator/autopilot/health) || fail "$unreachable"
+  health=$(server_health) || fail "$unreachable"
   health_shows '([.Servers[] | select(good and .Name != $name)] | length) * 2 > (.Voters | length)' ||
     fail "$MACHINE was kept, because the region would lose its quorum. Repair the servers that \"drover operator autopilot health\" shows as unhealthy."
   if [[ ${DROVER_REPLACING:-} == "$MACHINE" ]]; then return; fi
-  if health_shows 'all(.Servers[]; .Name != $name or .SerfStatus != "alive")'; then return; fi
+  if health_shows 'all(.Servers[] | select(.Name | IN($name, "(unknown)")); .SerfStatus != "alive" and (.Healthy | not))'; then return; fi
   # Terraform runs guards at the same time, so only servers that can all go at once may pass from here on.
   ((${MACHINE##*-} > 3)) ||
     fail "$MACHINE was kept, because Terraform could remove other servers at the same time. Replace it with deploy/terraform/roll. $override"
