@@ -43,6 +43,7 @@ export default defineConfig({
       processes("processes", ["test/{conformance,integration}/**/*.test.ts", SLOW_TESTS], [TIMED_TEST]),
       processes("timed", [TIMED_TEST]),
       processes("system", ["test/system/**/*.test.ts"]),
+      processes("terraform", ["test/terraform/**/*.test.ts"]),
       processes("ui", ["test/ui/**/*.test.ts"]),
     ],
   },

@@ -91,6 +91,7 @@ const PARTS = [
   ["processes", "test/integration/", "--shard=2/3"],
   ["processes", "test/integration/", "--shard=3/3"],
   ["processes", "test/conformance/"],
+  ["terraform", "--no-isolate"],
   ["ui"],
   ["processes", "test/fuzz/"],
 ];
