@@ -11,7 +11,7 @@ drover_address: "{{ ansible_host }}"
 drover_ports: { http: 4646, rpc: 4647, serf: 4648 }
 
 # Add docker.io or podman if the clients run containers.
-drover_client_packages: [runc, iproute2, nftables, containernetworking-plugins]
+drover_client_packages: [runc, iproute2, iptables, containernetworking-plugins]
 
 # More configuration in HCL, such as plugin blocks. It takes precedence over the role's own configuration.
 drover_extra_config: ""
