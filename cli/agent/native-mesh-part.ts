@@ -51,5 +51,6 @@ export function openNativeMesh(
   consensus.onApplied((changes) => exchange.changed(changes));
   consensus.onRestored(() => exchange.wakeAll());
   consensus.onLeadership(({ isEstablished }) => exchange.lead(isEstablished));
+  consensus.onLeadership(() => mesh.sessions.endAll());
   return { mesh, exchange };
 }

@@ -149,10 +149,27 @@ export const MESH_SUBJECTS_MAX = 8192;
 /** The maximum size of the request in which a node names its subjects. */
 export const MESH_WATCH_BYTES_MAX = 2 * 1024 * 1024;
 
+const subjectChangeFields = {
+  position: int(1),
+  /** Null if the node no longer follows the subject at this position. */
+  subject: ref(2, () => MeshSubject, { nullable: true }),
+};
+const SubjectChange = struct("MeshSubjectChange", subjectChangeFields);
+
 const watchFields = {
   subjects: list(
     1,
     ref.of(() => MeshSubject),
+  ),
+  /** The session in which the server remembers the node's subjects. With it, `changes` counts instead of `subjects`. */
+  session: text(2, { omitEmpty: true }),
+  /** Numbers the requests of a session from 1. A node that knows nothing of sessions leaves it out. */
+  sequence: int(3, { omitEmpty: true }),
+  /** The changes to the node's subjects and their versions since the last request that was answered. */
+  changes: list(
+    4,
+    ref.of(() => SubjectChange),
+    { omitEmpty: true },
   ),
 };
 export interface MeshWatch extends InferFields<typeof watchFields> {}

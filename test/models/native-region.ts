@@ -50,7 +50,7 @@ export class NativeRegion implements Disposable {
   isReachable = true;
   /** Regions connect their meshes only if this is the same in both. */
   rules = "shared";
-  readonly #watches = new Watches();
+  readonly watches = new Watches();
   readonly #folder = mkdtempSync(join(tmpdir(), "drover-native-mesh-"));
   readonly #timers: Timers;
   #signing: Promise<unknown> | undefined;
@@ -63,7 +63,7 @@ export class NativeRegion implements Disposable {
     const apply = machine.apply.bind(machine);
     machine.apply = (index, bytes) => {
       const applied = apply(index, bytes);
-      this.#watches.notify(applied.changes, store);
+      this.watches.notify(applied.changes, store);
       this.exchange?.changed(applied.changes);
       return applied;
     };
@@ -78,7 +78,7 @@ export class NativeRegion implements Disposable {
     this.keyring = new Keyring({ ...ports, wrapper: new FileWrapper(this.#folder), logger }, rules);
     this.mesh = new Mesh({
       ...ports,
-      watches: this.#watches,
+      watches: this.watches,
       follow: (subject) => this.exchange?.follow(subject) ?? err("no_path", "the region is not federated"),
       cipher: this.keyring,
       diskRefusal: () => undefined,
@@ -87,9 +87,9 @@ export class NativeRegion implements Disposable {
     this.keyring.addUser(this.mesh.authority);
     const news = this.mesh.subjects.newsForRegion.bind(this.mesh.subjects);
     this.exchange =
-      regions && new MeshExchange({ ...ports, regions, watches: this.#watches, news, rules: () => this.rules, logger });
+      regions && new MeshExchange({ ...ports, regions, watches: this.watches, news, rules: () => this.rules, logger });
     this.exchange?.lead(true);
-    this.node = new NativeMesh({ ...common, post: (path, body, signal) => this.#post(path, body, signal) });
+    this.node = new NativeMesh({ ...common, post: (path, body, signal) => this.post(path, body, signal) });
   }
 
   /** Runs a job with one allocation that offers a service, by default with a sidecar on the service's port. */
@@ -144,7 +144,8 @@ export class NativeRegion implements Disposable {
     return outcome.ok ? ok({ index: changes.index }) : outcome;
   }
 
-  async #post(path: string, body: string, signal: AbortSignal): Promise<Result<string>> {
+  /** Answers a request of the node as the HTTP API does. */
+  async post(path: string, body: string, signal: AbortSignal): Promise<Result<string>> {
     const nodeId = sampleNode(1).id;
     if (this.isReachable && path.endsWith("/sign")) {
       const signed = await (this.#signing = this.mesh.authority.sign(
@@ -153,15 +154,12 @@ export class NativeRegion implements Disposable {
       ));
       return signed.ok ? ok(encodeJson(MeshCertificate, signed.value)) : signed;
     }
+    const request = orThrow(decodeJson(MeshWatch, JSON.parse(body)));
+    const find = orThrow(this.mesh.sessions.ask(nodeId, request));
     while (this.isReachable && !signal.aborted) {
-      const { items, watch } = this.mesh.subjects.newsFor(
-        nodeId,
-        orThrow(decodeJson(MeshWatch, JSON.parse(body))).subjects ?? [],
-      );
-      const answer = `[${items.join()}]`;
-      if (items.length > 0) this.answers.push(answer);
-      if (items.length > 0 || path.includes("index=0")) return ok(answer);
-      if (!(await this.#change(watch, signal))) return ok(answer);
+      const { json, isNew, watch } = find();
+      if (isNew) this.answers.push(json);
+      if (isNew || path.includes("index=0") || !(await this.#change(watch, signal))) return ok(json);
     }
     return err("unavailable", "no server answers");
   }
@@ -176,7 +174,7 @@ export class NativeRegion implements Disposable {
         resolve(hasChanged);
       };
       const giveUp = (): void => end(false);
-      const leave = this.#watches.park(keys, () => end(true));
+      const leave = this.watches.park(keys, () => end(true));
       const timer = this.#timers.after(60_000, giveUp);
       signal.addEventListener("abort", giveUp);
     });

@@ -1,8 +1,8 @@
 import { backoffMs, err, type Failure, ok, type TimerHandle } from "#core/base";
-import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, type MeshSubject, MeshWatch } from "#core/model";
+import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX } from "#core/model";
 import { subjectKey, type SubjectName } from "#core/native-mesh";
-import { encodeJson } from "#core/wire";
 import { type Followed, type NativePorts, SharedValue } from "./followed.ts";
+import { firstRequest, type Listed, type NewsItem, SubjectList } from "./subject-list.ts";
 
 const WAIT_MS = 60_000;
 /** A request is aborted this long after its wait has expired, because the connection may have broken silently. */
@@ -17,8 +17,7 @@ const NO_ROOM = err("too_large", "the proxies of this namespace need more data t
   hint: "give its services fewer upstreams or subsets, or spread them over more nodes",
 });
 
-interface Subscription {
-  readonly subject: SubjectName;
+interface Subscription extends Listed {
   readonly shared: SharedValue<unknown>;
   /** The number of bytes that the subject counts towards the size of a request. */
   readonly bytes: number;
@@ -27,20 +26,16 @@ interface Subscription {
   version: string;
 }
 
-interface NewsItem {
-  readonly Position: number;
-  readonly Version: string;
-  readonly Value?: unknown;
-  readonly Error?: string;
-}
-
 /**
- * Follows everything that the proxies of a node need with a single blocking request. The request lists the versions
- * that the node has, and the answer contains only the subjects that differ.
+ * Follows everything that the proxies of a node need with a single blocking request. The node tells the server which
+ * versions it has, and the answer contains only the subjects that differ.
  */
 export class Feed {
   readonly #ports: NativePorts;
   readonly #subscriptions = new Map<string, Subscription>();
+  /** The bytes of all subscriptions. */
+  #bytes = 0;
+  #list: SubjectList<Subscription> | undefined;
   #request: AbortController | undefined;
   #timer: TimerHandle | undefined;
   #failures = 0;
@@ -54,8 +49,7 @@ export class Feed {
   follow<T>(subject: SubjectName, namespace: string, changed: () => void): Followed<T> {
     const key = subjectKey(subject);
     const known = this.#subscriptions.get(key);
-    const subscription = known ?? subscriptionTo(subject, () => this.#drop(key));
-    this.#subscriptions.set(key, subscription);
+    const subscription = known ?? this.#add(key, subject);
     // Ask at once for a new subject, and also for a refused one: the new follower may belong to a new allocation, which
     // may entitle the node to read it.
     if (!known || known.shared.problem) this.#askAfter(0);
@@ -69,8 +63,18 @@ export class Feed {
     return { ...followed, problem: () => this.#problem ?? followed.problem(), [Symbol.dispose]: leave };
   }
 
-  #drop(key: string): void {
+  #add(key: string, subject: SubjectName): Subscription {
+    const subscription: Subscription = subscriptionTo(subject, () => this.#drop(key, subscription));
+    this.#subscriptions.set(key, subscription);
+    this.#bytes += subscription.bytes;
+    this.#list?.put(subscription);
+    return subscription;
+  }
+
+  #drop(key: string, subscription: Subscription): void {
     this.#subscriptions.delete(key);
+    this.#bytes -= subscription.bytes;
+    this.#list?.remove(subscription);
     if (this.#subscriptions.size === 0) this.#stop();
   }
 
@@ -89,8 +93,7 @@ export class Feed {
     const { post, timers, random } = this.#ports;
     const request = (this.#request = new AbortController());
     this.#timer = timers.after(WAIT_MS + LATE_MS, () => request.abort());
-    const asked = fitting([...this.#subscriptions.values()]);
-    const body = encodeJson(MeshWatch, { subjects: asked.map(({ subject, version }) => versioned(subject, version)) });
+    const { list, body } = this.#nextRequest();
     // The first request after a failure does not block, so that the end of an outage is noticed at once.
     const answer = await post(
       `/v1/mesh/watch?index=${this.#failures === 0 ? 1 : 0}&wait=${WAIT_MS}ms`,
@@ -103,7 +106,23 @@ export class Feed {
     this.#askAfter(Math.ceil(backoffMs(PAUSE, this.#failures, random)));
     // One failure is not reported, because every change of leader ends the open request.
     this.#report(answer.ok || this.#failures === 1 ? undefined : answer.failure);
-    for (const item of answer.ok ? (JSON.parse(answer.value) as NewsItem[]) : []) take(asked[item.Position], item);
+    for (const [subscription, item] of answer.ok ? list.read(answer.value) : []) {
+      list.put(subscription);
+      take(subscription, item);
+    }
+  }
+
+  /** Continues the list that the server knows if that is possible, and otherwise begins a new one. */
+  #nextRequest(): { readonly list: SubjectList<Subscription>; readonly body: string } {
+    const fits = this.#bytes <= MESH_WATCH_BYTES_MAX;
+    const body = fits && this.#failures === 0 ? this.#list?.nextRequest() : undefined;
+    if (this.#list && body) return { list: this.#list, body };
+    const all = [...this.#subscriptions.values()];
+    const asked = fits ? all : fitting(all);
+    const list = new SubjectList(asked);
+    // A list that leaves subjects out is not continued, so that they are asked for as soon as there is room.
+    this.#list = fits ? list : undefined;
+    return { list, body: firstRequest(asked) };
   }
 
   #report(problem: Failure | undefined): void {
@@ -113,12 +132,8 @@ export class Feed {
   }
 }
 
-function versioned(subject: SubjectName, version: string): MeshSubject {
-  return { region: "", ...subject, version };
-}
-
 function subscriptionTo(subject: SubjectName, release: () => void): Subscription {
-  const alone = encodeJson(MeshWatch, { subjects: [versioned(subject, LONG_VERSION)] });
+  const alone = firstRequest([{ subject, version: LONG_VERSION }]);
   const bytes = Math.max(SUBJECT_BYTES_MIN, Buffer.byteLength(alone));
   return { subject, shared: new SharedValue(release), bytes, followers: new Set(), version: "" };
 }
@@ -129,7 +144,6 @@ function subscriptionTo(subject: SubjectName, release: () => void): Subscription
  * of the namespaces that need the most bytes are left out first.
  */
 function fitting(all: readonly Subscription[]): readonly Subscription[] {
-  if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= MESH_WATCH_BYTES_MAX) return all;
   const used = new Map<string, number>();
   const ranked = all.map((subscription) => {
     const namespaces = [...new Set([...subscription.followers].map(({ namespace }) => namespace))];
@@ -156,8 +170,7 @@ function leaveOut(subscription: Subscription): void {
   subscription.shared.update(NO_ROOM);
 }
 
-function take(subscription: Subscription | undefined, item: NewsItem): void {
-  if (!subscription) return;
+function take(subscription: Subscription, item: NewsItem): void {
   subscription.version = item.Version;
   if (item.Value !== undefined) subscription.shared.update(ok(item.Value));
   if (item.Error !== undefined) subscription.shared.update(err("denied", item.Error));

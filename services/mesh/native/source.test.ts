@@ -43,7 +43,9 @@ describe("a node", () => {
     expect(region.answers).toHaveLength(before);
     region.run("api-2", { name: "api", portLabel: "9002" });
     await region.pass(1000);
-    expect(region.answers.slice(before).map((answer) => (JSON.parse(answer) as unknown[]).length)).toEqual([1]);
+    expect(
+      region.answers.slice(before).map((answer) => (JSON.parse(answer) as { News: unknown[] }).News.length),
+    ).toEqual([1]);
     for (const snapshots of [first, second]) expect(portsOf(snapshots)).toEqual([9001, 9002]);
   });
 

@@ -2,18 +2,21 @@ import type { Result } from "#core/base";
 import { parseEntry, type SourceChange } from "#core/native-mesh";
 import { Authority } from "./authority.ts";
 import type { MeshPorts, Written } from "./ports.ts";
+import { Sessions } from "./sessions.ts";
 import { Subjects } from "./subjects.ts";
 
 /** The native service mesh of the region, as the HTTP API uses it. */
 export class Mesh {
   readonly authority: Authority;
   readonly subjects: Subjects;
+  readonly sessions: Sessions;
   readonly #ports: MeshPorts;
 
   constructor(ports: MeshPorts) {
     this.#ports = ports;
     this.authority = new Authority(ports);
     this.subjects = new Subjects(ports);
+    this.sessions = new Sessions(ports, this.subjects);
   }
 
   async putEntry(namespace: string, text: string, checkIndex: number | null): Promise<Result<Written>> {

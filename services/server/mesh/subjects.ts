@@ -23,6 +23,14 @@ interface Content {
   readonly watch: readonly WatchKey[];
 }
 
+/** A subject in the list of a node, or of another region's leader. */
+export interface Asked {
+  readonly position: number;
+  readonly subject: MeshSubject;
+  /** Is called if the subject is up to date and stays so until one of the keys changes. The news then omit these keys. */
+  readonly rest?: (keys: readonly WatchKey[]) => void;
+}
+
 /** A subject whose content differs from the node's. */
 interface Item {
   readonly position: number;
@@ -52,8 +60,12 @@ export class Subjects {
   }
 
   newsFor(nodeId: string, subjects: readonly MeshSubject[]): News {
-    const rights = new NodeRights(this.#ports.store(), nodeId);
-    return this.#newsAbout(subjects, (subject) => {
+    return this.newsAbout(new NodeRights(this.#ports.store(), nodeId), numbered(subjects));
+  }
+
+  /** Like `newsFor`, but for a part of the node's list. */
+  newsAbout(rights: NodeRights, asked: readonly Asked[]): News {
+    return this.#compare(asked, (subject) => {
       if (!rights.mayRead(subject))
         return failed(`no service of this node uses the namespace ${JSON.stringify(subject.namespace)}`);
       return subject.region ? this.#copyOf(subject) : this.#contentOf(subject);
@@ -62,25 +74,26 @@ export class Subjects {
 
   /** Like `newsFor`, but for the leader of another region. */
   newsForRegion(subjects: readonly MeshSubject[]): News {
-    return this.#newsAbout(subjects, (subject) =>
+    return this.#compare(numbered(subjects), (subject) =>
       isSharedSubject(subject)
         ? this.#contentOf({ ...subject, region: "" })
         : failed(`region ${this.#ports.region} does not share the topic ${subject.topic}; upgrade its servers`),
     );
   }
 
-  #newsAbout(subjects: readonly MeshSubject[], contentOf: (subject: MeshSubject) => Content | undefined): News {
+  #compare(asked: readonly Asked[], contentOf: (subject: MeshSubject) => Content | undefined): News {
     const items: Item[] = [];
     const watch = new Set<WatchKey>();
     // The first subject varies, so that a namespace that is short of time does not always miss the same ones.
-    const first = this.#ports.random.below(subjects.length || 1);
-    for (let step = 0; step < subjects.length; step++) {
-      const position = (first + step) % subjects.length;
-      const subject = subjects[position] as MeshSubject;
+    const first = this.#ports.random.below(asked.length || 1);
+    for (let step = 0; step < asked.length; step++) {
+      const { position, subject, rest } = asked[(first + step) % asked.length] as Asked;
       const { namespace } = subject;
       const content = contentOf(subject);
-      for (const key of content?.watch ?? [timeKey(namespace)]) watch.add(key);
       if (content && content.version !== subject.version) items.push({ position, namespace, content });
+      // A refusal has no keys, so it is checked again with each request.
+      if (rest && content?.version === subject.version && content.watch.length > 0) rest(content.watch);
+      else for (const key of content?.watch ?? [timeKey(namespace)]) watch.add(key);
     }
     return { items: fitting(items).map(textOf), watch: [...watch] };
   }
@@ -128,6 +141,10 @@ export class Subjects {
     this.#cache.set(key, { ...content, forget });
     this.#cachedLength += length;
   }
+}
+
+function numbered(subjects: readonly MeshSubject[]): Asked[] {
+  return subjects.map((subject, position) => ({ position, subject }));
 }
 
 /** The key on which requests wait until a namespace has time again. */

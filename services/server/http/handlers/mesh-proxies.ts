@@ -1,12 +1,11 @@
 /** The handlers for what the proxies of the native mesh need: certificates, discovery chains and instances. */
 import { permissionDenied } from "#core/acl";
 import { parseBool } from "#core/api";
-import { err, ok, type Result } from "#core/base";
+import { ok, type Result } from "#core/base";
 import {
   CALLER_REPORTS_MAX,
   CallerReports,
   CallerReportsResponse,
-  MESH_SUBJECTS_MAX,
   MeshCertificate,
   MeshSignRequest,
   type MeshTopic,
@@ -50,20 +49,14 @@ const sign = forNodes(async (nodeId, request, ports) => {
 
 const watch = forNodes(async (nodeId, request, ports) => {
   const body = decodeBody(MeshWatch, request.body);
-  if (!body.ok) return failed(body.failure);
-  const subjects = body.value.subjects ?? [];
-  if (subjects.length > MESH_SUBJECTS_MAX)
-    return failed(
-      err("too_large", `a node can follow at most ${MESH_SUBJECTS_MAX} subjects`, {
-        hint: "give its services fewer upstreams",
-      }).failure,
-    );
+  const asked = body.ok ? ports.mesh.sessions.ask(nodeId, body.value) : body;
+  if (!asked.ok) return failed(asked.failure);
   const query = {
     watch: [] as readonly WatchKey[],
     find(store: Store): Result<Found> {
-      const news = ports.mesh.subjects.newsFor(nodeId, subjects);
-      query.watch = news.watch;
-      return ok({ index: store.lastIndex, isNew: news.items.length > 0, json: `[${news.items.join(",")}]` });
+      const { watch: keys, ...found } = asked.value();
+      query.watch = keys;
+      return ok({ index: store.lastIndex, ...found });
     },
   };
   return answer(query, request, ports);
