@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { orThrow, Secret } from "#core/base";
-import { configurationOf } from "./configuration.ts";
+import { configurationOf, resourcesIn } from "./configuration.ts";
 import { Encoder } from "./encode.ts";
 import type { MeshSnapshot } from "./mesh-snapshot.ts";
 import * as samples from "./samples.ts";
@@ -42,7 +42,7 @@ test.each([sidecar, transparent, ingress])("%o keeps all but its endpoints only 
   const keeps = changes.map((snapshot) => {
     const [next, fresh] = [before, undefined].map((known) => orThrow(configurationOf(snapshot, encoder, known)));
     expect(next?.set).toEqual(fresh?.set);
-    expect(new Set(next?.resources)).toEqual(new Set(fresh?.resources));
+    expect(new Set(resourcesIn(next!))).toEqual(new Set(resourcesIn(fresh!)));
     expect(next?.set).not.toEqual(before.set);
     return next?.set.cluster === before.set.cluster;
   });
@@ -52,8 +52,18 @@ test.each([sidecar, transparent, ingress])("%o keeps all but its endpoints only 
 test("proxies that get the same list of instances share its assignment", () => {
   const [encoder, called] = [new Encoder(), upstream("api", 1)];
   const [first, second] = [sidecar, ingress].map((proxy) => {
-    const { resources } = orThrow(configurationOf(proxy(called), encoder));
+    const resources = resourcesIn(orThrow(configurationOf(proxy(called), encoder)));
     return resources.find(({ kind }) => kind === "endpoint")!.json;
+  });
+  expect(first).toBe(second);
+});
+
+test("proxies that share their upstreams share the endpoints that follow from a change", () => {
+  const [encoder, db] = [new Encoder(), upstream("db", 1, { bindPort: 9192 })];
+  const [before, after] = [1, 2].map((port) => samples.snapshot([upstream("api", port), db]));
+  const [first, second] = ["first", "second"].map((id) => {
+    const known = orThrow(configurationOf({ kind: "connect-proxy", ...before!, id }, encoder));
+    return orThrow(configurationOf({ kind: "connect-proxy", ...after!, id }, encoder, known)).set.endpoint;
   });
   expect(first).toBe(second);
 });

@@ -4,7 +4,7 @@
  * order. `bootstrapOf` builds the file with which an Envoy starts.
  */
 export { bootstrapOf } from "./bootstrap.ts";
-export { type Configuration, configurationOf } from "./configuration.ts";
+export { type Configuration, configurationOf, resourcesIn } from "./configuration.ts";
 export { type EncodedResource, Encoder } from "./encode.ts";
 export { encodeSet } from "./resource-set.ts";
 export { type Resource, resourcesOf } from "./resources/build.ts";

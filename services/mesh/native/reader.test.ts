@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import type { SidecarDefinition } from "#core/mesh";
-import { type Configuration, configurationOf, Encoder, type ProxySnapshot } from "#integrations/envoy";
+import { type Configuration, configurationOf, Encoder, type ProxySnapshot, resourcesIn } from "#integrations/envoy";
 import { NativeRegion, sampleSidecar } from "#test/models";
 import { Reader } from "./reader.ts";
 import { nativeSnapshot } from "./snapshots.ts";
@@ -18,6 +18,7 @@ const PROXIES: readonly (readonly [string, SidecarDefinition])[] = [
   ["default", { ...web, service: "db" }],
   ["default", { ...web, upstreams: limited }],
   ["default", { ...sampleSidecar("web", "api"), outboundPort: 15_001 }],
+  ["default", { ...web, outboundPort: 15_001 }],
   ["other", web],
 ];
 
@@ -59,7 +60,7 @@ function watched(region: NativeRegion, at: number, encoder: Encoder) {
     for (; taken < snapshots.length; taken++)
       configuration = orThrow(configurationOf(snapshots[taken]!, encoder, configuration));
     const { feed, leaves, region: name } = region.node;
-    using reader = new Reader({ feed, leaves, region: name, upstreams: new Map() }, namespace, () => undefined);
+    using reader = new Reader({ feed, leaves, region: name, parts: new Map() }, namespace, () => undefined);
     const snapshot = nativeSnapshot(proxy, reader)!;
     expect(snapshots.at(-1)).toEqual(snapshot);
     const fresh = orThrow(configurationOf(snapshot, encoder));
@@ -68,7 +69,8 @@ function watched(region: NativeRegion, at: number, encoder: Encoder) {
   return { expectSameAsFresh, stop: () => snapshots[Symbol.dispose]() };
 }
 
-function contentOf({ resources, set }: Configuration): string[] {
+function contentOf(configuration: Configuration): string[] {
+  const [{ set }, resources] = [configuration, resourcesIn(configuration)];
   const versions = Object.values(set).flatMap((each) => [...each].map(([name, { version }]) => `${name} ${version}`));
   return [...versions, ...resources.map((each) => JSON.stringify(each))].toSorted();
 }
@@ -88,7 +90,7 @@ test("after any changes, each proxy has the same configuration as one that is bu
       if (waitMs === 1000) for (const proxy of proxies) proxy.expectSameAsFresh();
     }
     for (const proxy of proxies) proxy.stop();
-    expect(region.node.upstreams.size).toBe(0);
+    expect(region.node.parts.size).toBe(0);
   });
   await fc.assert(property, { numRuns: 15, endOnFailure: true });
 }, 60_000);
@@ -102,5 +104,5 @@ test("the proxies of a service share their upstreams, and a change replaces only
   region.run("api-2", { name: "api", portLabel: "9002" });
   await region.pass(1000);
   expect(upstreamsOf(first).map((each, at) => each === before[at])).toEqual([false, true]);
-  expect(upstreamsOf(first).map((each, at) => each === upstreamsOf(twin)[at])).toEqual([true, true]);
+  expect(upstreamsOf(first)).toBe(upstreamsOf(twin));
 });

@@ -2,16 +2,17 @@ import type { Failure } from "#core/base";
 import type { SidecarDefinition, UpstreamOption } from "#core/mesh";
 import type { MeshTopic } from "#core/model";
 import { subjectKey, type SubjectName } from "#core/native-mesh";
+import type { Caller } from "#mesh/source";
 import type { Feed } from "./feed.ts";
 import { type Followed, SharedValue } from "./followed.ts";
 import type { Leaves } from "./leaves.ts";
-import { type Contents, type MeshReader, nativeInbound, nativeUpstream } from "./snapshots.ts";
+import { type Contents, type MeshReader, nativeInbound, nativeOutbound, nativeUpstream } from "./snapshots.ts";
 
 /** The things that all readers of a node share. */
 export interface ReaderPorts {
   readonly feed: Feed;
   readonly leaves: Leaves;
-  readonly upstreams: Map<string, Part<ReturnType<typeof nativeUpstream>>>;
+  readonly parts: Map<string, Part<unknown>>;
   readonly region: string;
 }
 
@@ -61,24 +62,34 @@ export class Reader implements MeshReader, Disposable {
     );
   }
 
+  outbound(caller: Caller) {
+    const { service, upstreams, outboundPort } = caller;
+    return this.#valueOf(upstreams, () =>
+      this.#followShared(["outbound", service, upstreams, outboundPort], (reader) => nativeOutbound(caller, reader)),
+    );
+  }
+
   upstream(caller: string, option: UpstreamOption) {
-    return this.#valueOf(option, () => this.#sharedUpstream(caller, option).follow(this.#changed));
+    return this.#valueOf(option, () =>
+      this.#followShared(["upstream", caller, option], (reader) => nativeUpstream(caller, option, reader)),
+    );
   }
 
   [Symbol.dispose](): void {
     for (const { followed } of this.#values.values()) followed[Symbol.dispose]();
   }
 
-  #sharedUpstream(caller: string, option: UpstreamOption) {
-    const { upstreams } = this.#ports;
-    const key = JSON.stringify([this.namespace, caller, option]);
-    const known = upstreams.get(key);
+  /** Follows a part together with all readers of the namespace that build it from the same input. */
+  #followShared<T>(input: readonly unknown[], build: (reader: MeshReader) => T): Followed<T> {
+    const { parts } = this.#ports;
+    const key = JSON.stringify([this.namespace, input]);
+    const known = parts.get(key) as Part<T> | undefined;
     // A part with a problem is not shared, because the feed asks for a refused subject again when it gets a new follower.
-    if (known && !known.problem()) return known;
-    const release = (): void => void (upstreams.get(key) === part && upstreams.delete(key));
-    const part = new Part(this.#ports, this.namespace, (reader) => nativeUpstream(caller, option, reader), release);
-    upstreams.set(key, part);
-    return part;
+    if (known && !known.problem()) return known.follow(this.#changed);
+    const release = (): void => void (parts.get(key) === part && parts.delete(key));
+    const part: Part<T> = new Part(this.#ports, this.namespace, build, release);
+    parts.set(key, part);
+    return part.follow(this.#changed);
   }
 
   #valueOf<T>(key: string | object, follow: () => Followed<T>): T | undefined {
@@ -101,6 +112,7 @@ export class Part<T> {
   constructor(ports: ReaderPorts, namespace: string, build: (reader: MeshReader) => T, release?: () => void) {
     this.#build = build;
     this.#reader = new Reader(ports, namespace, () => {
+      if (this.#isStale) return;
       this.#isStale = true;
       this.#shared.notify();
     });

@@ -29,12 +29,14 @@ import {
 } from "#integrations/envoy";
 import {
   type Called,
+  type Caller,
   chainKey,
   type Chains,
   inboundOf,
   type InboundPart,
   ingressListeners,
   outboundOf,
+  type OutboundPart,
   type ProxyFacts,
   settingsOf,
   upstreamOf,
@@ -70,6 +72,8 @@ export interface MeshReader {
   leaf(service: string): Certificate | undefined;
   /** Returns the result of `nativeInbound`, which is built again only if something that it has read has changed. */
   inbound(proxy: SidecarDefinition): InboundPart | undefined;
+  /** Returns the result of `nativeOutbound` in the same way. Proxies that call the same upstreams share it. */
+  outbound(caller: Caller): OutboundPart | undefined;
   /** Returns the result of `nativeUpstream` in the same way. The proxies of one service share it. */
   upstream(caller: string, option: UpstreamOption): Upstream | undefined;
 }
@@ -92,15 +96,19 @@ export function nativeSnapshot(proxy: ProxyDefinition, reader: MeshReader): Mesh
 }
 
 function sidecarSnapshot(proxy: SidecarDefinition, reader: MeshReader): MeshSnapshot | undefined {
-  const inbound = reader.inbound(proxy);
-  const destinations = proxy.outboundPort === undefined ? [] : readOwn(reader, "destinations", proxy.service);
+  const [inbound, outbound] = [reader.inbound(proxy), reader.outbound(proxy)];
+  return inbound && outbound && { kind: "connect-proxy", ...inbound, ...outbound };
+}
+
+export function nativeOutbound(caller: Caller, reader: MeshReader): OutboundPart | undefined {
+  const destinations = caller.outboundPort === undefined ? [] : readOwn(reader, "destinations", caller.service);
   let isComplete = destinations !== undefined;
-  const outbound = outboundOf(proxy, destinations ?? [], (option) => {
-    const upstream = reader.upstream(proxy.service, option);
+  const outbound = outboundOf(caller, destinations ?? [], (option) => {
+    const upstream = reader.upstream(caller.service, option);
     isComplete &&= upstream !== undefined;
     return upstream;
   });
-  return inbound && isComplete ? { kind: "connect-proxy", ...inbound, ...outbound } : undefined;
+  return isComplete ? outbound : undefined;
 }
 
 export function nativeInbound(proxy: SidecarDefinition, reader: MeshReader): InboundPart | undefined {

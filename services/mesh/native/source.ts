@@ -11,7 +11,7 @@ import { nativeSnapshot } from "./snapshots.ts";
 export class NativeMesh implements ReaderPorts {
   readonly feed: Feed;
   readonly leaves: Leaves;
-  readonly upstreams: ReaderPorts["upstreams"] = new Map();
+  readonly parts: ReaderPorts["parts"] = new Map();
   readonly builds: Builds;
   readonly region: string;
 

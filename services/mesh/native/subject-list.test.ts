@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { err, orThrow, Prng, type Result } from "#core/base";
 import { NodeRights, readSubject, type SubjectName } from "#core/native-mesh";
-import { NativeRegion } from "#test/support";
+import { NativeRegion } from "#test/models";
 import { Feed } from "./feed.ts";
 import type { Followed, ServerAccess } from "./followed.ts";
 

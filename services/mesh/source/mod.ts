@@ -13,7 +13,9 @@ export { allowedDestinations } from "./transparent.ts";
 export { type Called, chainKey, type Chains, withGatewayMode } from "./chains.ts";
 export {
   inboundOf,
+  type Caller,
   type InboundPart,
+  type OutboundPart,
   ingressListeners,
   outboundOf,
   type ProxyFacts,

@@ -22,9 +22,11 @@ export interface ProxyFacts {
 }
 
 type InboundFacts = Omit<ProxyFacts, "chains" | "destinations">;
-type OutboundPart = Pick<ProxySnapshot, "upstreams" | "transparent">;
+export type OutboundPart = Pick<ProxySnapshot, "upstreams" | "transparent">;
 /** The part of a sidecar's snapshot that does not depend on the services that it calls. */
 export type InboundPart = Omit<ProxySnapshot, keyof OutboundPart>;
+/** The part of a sidecar's definition from which its `OutboundPart` follows. */
+export type Caller = Pick<SidecarDefinition, "service" | "upstreams" | "outboundPort">;
 type FindUpstream = (option: UpstreamOption) => Upstream | undefined;
 
 interface Place {
@@ -70,11 +72,7 @@ export function inboundOf(
 }
 
 /** Upstreams that `find` does not know are left out. */
-export function outboundOf(
-  proxy: SidecarDefinition,
-  destinations: readonly string[],
-  find: FindUpstream,
-): OutboundPart {
+export function outboundOf(proxy: Caller, destinations: readonly string[], find: FindUpstream): OutboundPart {
   return {
     upstreams: proxy.upstreams.map(find).filter((upstream) => upstream !== undefined),
     transparent: transparentOf(proxy, destinations, find),
@@ -82,7 +80,7 @@ export function outboundOf(
 }
 
 function transparentOf(
-  { outboundPort: port, upstreams }: SidecarDefinition,
+  { outboundPort: port, upstreams }: Caller,
   services: readonly string[],
   find: FindUpstream,
 ): Transparent | undefined {

@@ -18,6 +18,7 @@ import {
   type Encoder,
   type MeshSnapshot,
   type Resource,
+  resourcesIn,
 } from "#integrations/envoy";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
 import { differencesOf, envoyStateOf, refusedIn, wantedOf } from "#mesh/local";
@@ -124,13 +125,13 @@ export class WorkloadProxy implements Disposable {
 
   /** Returns the resources of the newest configuration that Envoy has acknowledged. */
   acknowledged(): readonly Resource[] {
-    return (this.#sent?.resources ?? []).filter((resource) => this.#isAcknowledged(resource));
+    return (this.#sent ? resourcesIn(this.#sent) : []).filter((resource) => this.#isAcknowledged(resource));
   }
 
   /** Whether Envoy uses the routes of the newest snapshot. */
   get hasRoutes(): boolean {
-    const routes = this.acknowledged().filter(({ kind }) => kind === "route");
-    return !this.#mistake && routes.length === this.#sent?.set.route.size;
+    if (this.#mistake || !this.#sent) return false;
+    return [...this.#sent.set.route.values()].every((route) => this.#isAcknowledged(route));
   }
 
   /** Says why Envoy has refused a route or a cluster, if it has. */
@@ -158,7 +159,7 @@ export class WorkloadProxy implements Disposable {
 
   async report(): Promise<object> {
     const { id, service, kind, port } = this.#request.proxy;
-    const wanted = this.#sent ? wantedOf(this.#sent.resources, this.#sent.set) : [];
+    const wanted = this.#sent ? wantedOf(resourcesIn(this.#sent), this.#sent.set) : [];
     const [state, counters] = await Promise.all([
       this.ask(async (admin) => ({ ok: true, value: await envoyStateOf(admin, wanted, this.#refused()) })),
       this.ask((admin) => admin.counters(COUNTERS)),
@@ -220,10 +221,10 @@ export class WorkloadProxy implements Disposable {
     if (!this.#sent || !this.#ads.isConnected(this.#request.proxy.id)) return false;
     // A proxy without listeners needs no acknowledgements. Envoy asks for certificates only if something uses them, so
     // it might never acknowledge all resources.
-    return this.#sent.set.listener.size === 0 || this.#sent.resources.every((each) => this.#isAcknowledged(each));
+    return this.#sent.set.listener.size === 0 || this.#sent.built.every((each) => this.#isAcknowledged(each));
   }
 
-  #isAcknowledged({ kind, name }: Resource): boolean {
+  #isAcknowledged({ kind, name }: Pick<Resource, "kind" | "name">): boolean {
     return this.#ads.acceptedVersion(this.#request.proxy.id, kind, name) === this.#sent?.set[kind].get(name)?.version;
   }
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, type MeshSubject, MeshWatch } from "#core/model";
 import { empty } from "#core/schema";
-import { NativeRegion, sampleNode } from "#test/support";
+import { NativeRegion, sampleNode } from "#test/models";
 
 const NODE = sampleNode(1).id;
 const web: MeshSubject = { topic: "proxies", namespace: "default", name: "web", detail: "", region: "", version: "" };
