@@ -16,7 +16,7 @@ export interface AppliedSplit {
 export function deploymentsIn(snapshot: MeshSnapshot): Set<string> {
   const ids = new Set<string>();
   withUpstreams(snapshot, (upstream) => {
-    for (const id of trialDeploymentsOf(upstream, snapshot.datacenter)) ids.add(id);
+    for (const id of deploymentsOf(upstream, snapshot.datacenter)) ids.add(id);
     return upstream;
   });
   return ids;
@@ -34,7 +34,7 @@ export function withSplits(
   const changed = withUpstreams(snapshot, (original) => {
     let upstream = original;
     // Services of different namespaces may have the same name, so a deployment with instances here is preferred.
-    const present = trialDeploymentsOf(original, snapshot.datacenter);
+    const present = deploymentsOf(original, snapshot.datacenter);
     const rank = ({ deploymentId }: AppliedSplit): number => Number(!present.includes(deploymentId));
     const done = new Set<string>();
     for (const each of all.toSorted((left, right) => rank(left) - rank(right))) {
@@ -50,6 +50,15 @@ export function withSplits(
     return upstream;
   });
   return { snapshot: changed, applied: [...applied] };
+}
+
+/** A change replaces only the upstreams that it concerns, so the instances of the others need not be searched again. */
+const knownDeployments = new WeakMap<Upstream, readonly string[]>();
+
+function deploymentsOf(upstream: Upstream, datacenter: string): readonly string[] {
+  const ids = knownDeployments.get(upstream) ?? trialDeploymentsOf(upstream, datacenter);
+  knownDeployments.set(upstream, ids);
+  return ids;
 }
 
 function unapplied(deploymentId: string, split: TrafficSplit): AppliedSplit {
