@@ -85,7 +85,7 @@ export class Connection {
     const stream = this.#streams.get(id);
     if (!stream) return;
     if (stream.waiting.push(...parts) > WAITING_BUFFERS_MAX) this.#socket.destroy();
-    else if (!this.#isReading) this.#flush();
+    else if (!this.#isReading) this.#flushSoon();
   }
 
   /** Sends the last headers of a stream, and tells the client to stop sending. */
@@ -226,6 +226,16 @@ export class Connection {
       if (payload.readUInt16BE(at) === INITIAL_WINDOW_SIZE) this.#initialWindow = payload.readUInt32BE(at + 2);
     for (const stream of this.#streams.values()) stream.window += this.#initialWindow - before;
     this.#write(frame.settings, flag.acknowledged, 0, NO_BYTES);
+  }
+
+  /**
+   * Like `flush`, but the socket writes only after the current task. A change often concerns many connections, and
+   * writes that follow each other directly take a third of the time of writes with other work between them.
+   */
+  #flushSoon(): void {
+    this.#socket.cork();
+    this.#flush();
+    process.nextTick(() => this.#socket.uncork());
   }
 
   /** Sends as much of the waiting data as the windows allow. */
