@@ -84,3 +84,8 @@ test("a user's route to another service still applies to testers", () => {
     [undefined, "api"],
   ]);
 });
+
+test("testers take the ordinary routes while no canary is healthy", () => {
+  const { chain } = applied([row(OLD), row(CANARY, "critical")], { testers: [{ kind: "header", name: "x-canary" }] });
+  expect(chain.Nodes[chain.StartNode]?.Routes?.map(({ NextNode: next }) => next)).toEqual(["docs", "api"]);
+});

@@ -34,6 +34,15 @@ describe.skipIf(!component("envoy") || !component("consul"))("progressive deploy
     return (await fetch(`http://127.0.0.1:${ports.get(service)}/`, { headers })).text();
   }
 
+  /**
+   * Testers reach the old version while a check of the only canary fails, which can happen on a busy machine. Twenty
+   * requests are too many to reach a canary with a quarter of the traffic by chance.
+   */
+  async function testersReachOnly(service: string, version: string): Promise<boolean> {
+    const answers = await Promise.all(Array.from({ length: 20 }, () => ask(service, { "x-canary": "1" })));
+    return answers.every((answer) => answer === version);
+  }
+
   async function withLoad(service: string, perSecond: number, act: (load: Load) => Promise<void>): Promise<Load> {
     const load = new Load(ports.get(service) ?? 0, perSecond, 60_000, 512);
     try {
@@ -53,7 +62,7 @@ describe.skipIf(!component("envoy") || !component("consul"))("progressive deploy
       await region.submit(name, provider, { text: "v1", count: 2, settings });
       const { ID, TaskGroups, StatusDescription } = await region.reached(name, 1, "waiting");
       expect(TaskGroups.main.Progressive?.CanaryPercent, StatusDescription).toBe(25);
-      expect(await Promise.all([1, 2, 3, 4, 5].map(() => ask(name, { "x-canary": "1" })))).toEqual(Array(5).fill("v1"));
+      await until("testers reach only the canary", () => testersReachOnly(name, "v1"));
       expect(await region.copies(name, 1)).toBeGreaterThan(0);
       expect((await region.command("deployment", "status", ID)).out).toMatch(
         /Weights += canary v1 25 %, baseline v0 25 %, stable 50 %[^]*5 % +pass +0\/\d+ failed, p50 \d+ ms[^]*50 % +waiting/,
