@@ -4,6 +4,9 @@ import { ByteReader, ByteWriter, Slab } from "#core/wire";
 /** A server may skip an entry of an unknown type if the entry has this flag. Without the flag, the server stops. */
 export const FLAG_IGNORABLE = 1;
 
+/** Release 0.1.0 knows the types of entries up to this number. Each release numbers its new types above all earlier ones. */
+export const FIRST_RELEASE_TYPE_MAX = 449;
+
 const ENVELOPE_VERSION = 1;
 
 /**

@@ -30,5 +30,5 @@ export type { Outcome } from "./outcome.ts";
 export { type PersistedState, persist, persistForBackup, restore, SnapshotReader } from "./snapshot.ts";
 export { oldestExpired, trimmedTimeline } from "./timelines.ts";
 export { stateHash } from "./state-hash.ts";
-export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";
+export { type Applied, encodeCommand, entryTypeOf, isEntryTypeInUse, knownEntryTypes, StateMachine } from "./state-machine.ts";
 export { unknownCsiVolume } from "./csi.ts";

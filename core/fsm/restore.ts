@@ -66,11 +66,13 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
  * Gives the restored state an index above both its own and that of the replaced state, so that caches and blocking
  * queries see a change.
  */
-function continuing(restored: Store, replaced: Applying): Store {
+function continuing(restored: Store, replaced: Pick<Applying, "store" | "index">): Store {
   const index = Math.max(replaced.index, restored.lastIndex + 1);
   const indexOffset = replaced.store.restoration.indexOffset + index - replaced.index;
   restored.restoration = { ...noRestoration, index, indexOffset };
   restored.begin(index);
+  // The log still contains the entries from before the restore.
+  restored.newestEntryType = Math.max(restored.newestEntryType, replaced.store.newestEntryType);
   continueSharing(restored, replaced.store.sharing.row);
   // Raise the index of every table except `acl_token_bootstrap`, whose value says whether ACLs have been bootstrapped.
   for (const [table] of restored.tableIndexes())

@@ -38,6 +38,7 @@ import { freeze, type FrozenStore, noRestoration, type Restoration, Store, type 
 import { ByteReader, ByteWriter, encodeBinary, readBinary, writeBinary } from "#core/wire";
 import { AllocationDecoder, allocationBlocks } from "./allocation-rows.ts";
 import { JobRowReader, JobRowWriter } from "./job-rows.ts";
+import { NEWEST_TYPE, newestTypeBlocks, readNewestType } from "./newest-type.ts";
 import { type Block, block, BlockReader, corrupt } from "./snapshot-blocks.ts";
 
 const MAGIC = "DRVRSNAP";
@@ -318,6 +319,7 @@ function persistWith(store: Store, restoration: Restoration): PersistedState {
 
 function* pieces(store: FrozenStore, restoration: Restoration): Generator<Uint8Array> {
   yield block(HEAD, head(store));
+  yield* newestTypeBlocks(store);
   const jobs = new JobRowWriter();
   for (const each of sections) yield* rowBlocks(each, store, jobs);
   for (const content of allocationBlocks(store, BLOCK_BYTES)) yield block(ALLOCATIONS, content);
@@ -432,6 +434,7 @@ export class SnapshotReader {
   #readRows(number: number, reader: ByteReader): RowsRead {
     const store = this.#store;
     if (number === HEAD) return readHead(store, reader);
+    if (number === NEWEST_TYPE) return readNewestType(store, reader);
     if (number === INDEXES) return restoreIndexes(store, reader);
     if (number === RESTORATION || number === RESTORE_PART) return readRestoration(store, number, reader);
     if (number !== ALLOCATIONS && number !== FULL_ALLOCATIONS) return restoreRows(store, number, reader, this.#jobs);

@@ -37,7 +37,7 @@ import { autopilotRules } from "./autopilot.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { csiRules } from "./csi.ts";
-import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
+import { decodeEntry, encodeEntry, FIRST_RELEASE_TYPE_MAX, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
 import { statusOf } from "./job-status.ts";
 import { meshRules } from "./mesh.ts";
 import type { Applying, Outcome } from "./outcome.ts";
@@ -62,6 +62,11 @@ assert(namesByNumber.size === Object.keys(commandTypes).length, "two commands of
 
 /** The numbers of the types of entries that this version can apply. */
 export const knownEntryTypes: readonly number[] = [...namesByNumber.keys()];
+
+/** Whether a server must know this type of entry, because the state may contain the effects of such entries. */
+export function isEntryTypeInUse(type: number, store: Store): boolean {
+  return type <= Math.max(FIRST_RELEASE_TYPE_MAX, store.newestEntryType);
+}
 
 export function entryTypeOf({ name }: Command): number {
   return commandTypes[name].number;
@@ -116,6 +121,7 @@ export class StateMachine {
   }
 
   #applyCommand(entry: ReadEntry, name: CommandName): Applied {
+    if (!isEntryTypeInUse(entry.type, this.store)) this.store.newestEntryType = entry.type;
     const payload = readBinary(commandTypes[name].payload as never, entry.content);
     if (!payload.ok) return { changes: this.store.finish(), outcome: payload };
     const applying = new AppliedEntry(this.store, this.store.lastIndex, entry.timeMs);

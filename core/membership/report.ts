@@ -36,7 +36,7 @@ export function refuseServer(
   if (report.clusterId !== "" && report.clusterId !== clusterId)
     return "it belongs to another cluster; to add it, empty its data_dir and start it without bootstrap_expect = 1";
   if (entryTypes.some((type) => !report.entryTypes.includes(type)))
-    return "it runs an older version than all servers of the region; upgrade it";
+    return "it runs an older version that cannot apply the entries in the log of the region; upgrade it";
   if (hasAccessControl && !report.hasAccessControl)
     return "it would give the state to callers without a token; set acl.enabled on it";
   return undefined;

@@ -57,6 +57,7 @@ export interface FrozenAllocations {
 export interface FrozenStore extends Disposable {
   readonly lastIndex: number;
   readonly regionId: string;
+  readonly newestEntryType: number;
   readonly tableIndexes: readonly (readonly [TableName, number])[];
   readonly nodeRemovals: Store["nodeRemovals"]["all"];
   readonly nodes: readonly Node[];
@@ -99,6 +100,7 @@ export function freeze(store: Store): FrozenStore {
     ...store.hold(),
     lastIndex: store.lastIndex,
     regionId: store.regionId,
+    newestEntryType: store.newestEntryType,
     tableIndexes: store.tableIndexes(),
     nodeRemovals: store.nodeRemovals.all,
     nodes: [...store.nodes.values()],

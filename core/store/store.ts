@@ -93,6 +93,8 @@ export class Store {
   readonly #scheduling = new SingleRow<SchedulerConfiguration>("scheduler_config", (change) => this.#note(change));
   readonly nodeRemovals = new NodeRemovals();
   restoration = noRestoration;
+  /** The highest type of entry that has been applied, or 0 while all entries have had types of the first release. */
+  newestEntryType = 0;
   #regionId = "";
   #rowChanges: RowChange[] = [];
   #allocationChanges: AllocationChange[] = [];

@@ -1,5 +1,5 @@
 import { noLeader, ok, type Result } from "#core/base";
-import type { Command } from "#core/fsm";
+import { type Command, isEntryTypeInUse } from "#core/fsm";
 import { isReachable } from "#core/gossip";
 import {
   Autopilot,
@@ -100,11 +100,13 @@ export class AutopilotRunner {
 
   #newcomers(): ServerReport[] {
     const members = new Set(this.#reports.servers().map(({ id }) => id));
+    const { store } = this.#ports.consensus;
+    const neededTypes = this.#reports.commonEntryTypes().filter((type) => isEntryTypeInUse(type, store));
     const warned = this.#refused;
     this.#refused = new Set();
     return this.#reports.others.filter((report) => {
       if (members.has(report.id) && !this.#reports.isOfOtherCluster(report.address)) return false;
-      const reason = refuseServer(report, this.#reports.own, this.#reports.commonEntryTypes());
+      const reason = refuseServer(report, this.#reports.own, neededTypes);
       if (reason === undefined) return true;
       if (!warned.has(report.id)) this.#ports.logger.log("warn", `server ${report.name} is not added: ${reason}`);
       this.#refused.add(report.id);
