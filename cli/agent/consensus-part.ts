@@ -98,8 +98,9 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
       await applyPeersFile(recoveredState(opened, snapshot), { ...setup, write, logger, random }),
     );
     orThrow(checkRepairable(recovered, directory, logger));
-    if (snapshot === undefined && isNewLog(opened) && foundsAlone(setup)) {
-      recovered = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]));
+    const isRestored = snapshot?.configuration.members.length === 0 && recovered.entries.length === 0;
+    if ((isRestored || (snapshot === undefined && isNewLog(opened))) && foundsAlone(setup)) {
+      recovered = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]), snapshot);
       await write(bootstrapBatch(recovered));
     }
     const consensus = consensusOf(setup, machine, { recovered, store, snapshots, log });

@@ -11,6 +11,8 @@ export interface Pledge {
   /** The id of the server that collects the promises. */
   readonly coordinator: string;
   readonly founders: Configuration;
+  /** The backup from which all founders start. */
+  readonly backup?: string | undefined;
 }
 
 /** Returns the first configuration if this server should found a cluster now, or else the reason to wait. */
@@ -26,6 +28,12 @@ export function chooseFounders(own: ServerReport, others: readonly ServerReport[
     return err(
       "conflict",
       `bootstrap_expect is ${expected} here and ${differing.bootstrapExpect} on ${differing.name}; set the same number on all servers`,
+    );
+  const stranger = candidates.find((each) => each.backup !== own.backup);
+  if (stranger)
+    return err(
+      "conflict",
+      `this server and ${stranger.name} do not start from the same backup; stop the server that lacks it, empty its data_dir, and run \`drover operator restore\` there`,
     );
   if (candidates.length < expected)
     return err("unavailable", `this server has found ${candidates.length} of the ${expected} expected servers`);

@@ -51,6 +51,14 @@ test("the server with the lowest id founds a cluster, and only if enough new ser
   expect(chooseFounders(a, [b, c, report("d", { clusterId: "old" })]).ok).toBe(false);
 });
 
+test("restored servers found a cluster only with servers of the same backup, and join no existing one", () => {
+  const [a, b] = [report("a", { backup: "x/5" }), report("b", { backup: "x/5" })];
+  expect(chooseFounders(a, [b, report("c", { backup: "x/5" })]).ok).toBe(true);
+  expect(chooseFounders(a, [b, report("c", { backup: "x/6" })]).ok).toBe(false);
+  expect(chooseFounders(a, [b, report("c")]).ok).toBe(false);
+  expect(refuseServer(b, report("d", { clusterId: "x" }), [1])).toMatch("restored from a backup");
+});
+
 test("a pledge stays open until its cluster is founded or its coordinator reports that it has given up", () => {
   const pledge = { clusterId: "x", coordinator: "a", founders: { members: [] } };
   expect(judgePledge(pledge, [report("b")])).toBe("open");

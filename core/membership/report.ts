@@ -8,6 +8,8 @@ export interface ServerReport {
   readonly clusterId: string;
   /** The id of the cluster that the server is trying to found right now, or an empty string. */
   readonly attempt: string;
+  /** Identifies the backup that the server has been restored from, as long as the server belongs to no cluster. */
+  readonly backup?: string | undefined;
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
   readonly hasAccessControl: boolean;
@@ -35,6 +37,8 @@ export function refuseServer(
 ): string | undefined {
   if (report.clusterId !== "" && report.clusterId !== clusterId)
     return "it belongs to another cluster; to add it, empty its data_dir and start it without bootstrap_expect = 1";
+  if (report.backup !== undefined)
+    return "it was restored from a backup, but the region already has a cluster; to add it, remove server/raft and server/snapshots from its data_dir";
   if (entryTypes.some((type) => !report.entryTypes.includes(type)))
     return "it runs an older version that cannot apply the entries in the log of the region; upgrade it";
   if (hasAccessControl && !report.hasAccessControl)

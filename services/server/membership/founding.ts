@@ -39,7 +39,7 @@ export class Founding {
 
   async #coordinate(founders: Configuration): Promise<void> {
     const { options, peers, random } = this.#ports;
-    const pledge = { clusterId: uuidFrom(random), coordinator: options.id, founders };
+    const pledge = { clusterId: uuidFrom(random), coordinator: options.id, founders, backup: this.#reports.backup };
     const others = founders.members.filter(({ id }) => id !== options.id);
     this.#reports.attempt = pledge.clusterId;
     const answers = await Promise.all(others.map(({ address }) => peers.call(address, "pledge", pledge)));
@@ -62,6 +62,7 @@ export class Founding {
     const earlier = file.record.pledge;
     const isBound = earlier !== undefined || this.#reports.clusterId !== "" || this.#reports.attempt !== "";
     if (isBound || !this.#isAmong(pledge.founders)) return err("conflict", "the server is not free to found a cluster");
+    if (pledge.backup !== this.#reports.backup) return err("conflict", "the server starts from another state");
     file.update({ pledge });
     return ok(undefined);
   }
@@ -75,6 +76,8 @@ export class Founding {
   #acceptInvitation(clusterId: string): Result<void> {
     if (![clusterId, ""].includes(this.#reports.clusterId))
       return err("conflict", "the server belongs to another cluster");
+    // The leader would mistake the restored state for the beginning of its own log.
+    if (this.#reports.backup !== undefined) return err("conflict", "the server has been restored from a backup");
     this.#ports.file.update({ clusterId, pledge: undefined });
     return ok(undefined);
   }

@@ -25,18 +25,25 @@ export class Reports {
 
   get clusterId(): string {
     const { file, consensus, options } = this.#ports;
-    return file.record.clusterId ?? (consensus.status().lastIndex > 0 ? options.ownClusterId : "");
+    return file.record.clusterId ?? (consensus.configuration.members.length > 0 ? options.ownClusterId : "");
+  }
+
+  /** A server can have a state without a cluster only if it has been restored from a backup. */
+  get backup(): string | undefined {
+    const { store } = this.#ports.consensus;
+    return this.clusterId === "" && store.lastIndex > 0 ? `${store.regionId}/${store.lastIndex}` : undefined;
   }
 
   get own(): ServerReport {
     const { id, name, bootstrapExpect, isNonVoter, hasAccessControl } = this.#ports.options;
     const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
-    const { clusterId, attempt, isLeaving } = this;
+    const { clusterId, attempt, backup, isLeaving } = this;
     const isDiskFull = this.#ports.isDiskFull();
     const entryTypesOfMembers = this.#entryTypesOfMembers();
     const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes, entryTypesOfMembers };
     const { address } = this.#ports.peers;
-    return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, hasAccessControl, isLeaving, ...log };
+    const wishes = { bootstrapExpect, isNonVoter, hasAccessControl, isLeaving };
+    return { id, name, address, clusterId, attempt, backup, ...wishes, ...log };
   }
 
   /** The answers of the latest round. */
