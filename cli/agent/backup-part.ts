@@ -1,9 +1,8 @@
 import { ok, type Result } from "#core/base";
 import { Backups, BackupSchedule } from "#server/backup";
-import type { Keyring } from "#server/keyring";
+import { FileWrapper, type Keyring } from "#server/keyring";
 import { scheduleOptions } from "./backup-settings.ts";
 import type { ClusterPart } from "./cluster-part.ts";
-import type { ConsensusPart } from "./consensus-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
@@ -11,7 +10,7 @@ import type { AgentOptions } from "./options.ts";
 export function openBackups(
   { region }: AgentOptions,
   directory: DataDirectory,
-  { consensus, disk, keyring }: Omit<ConsensusPart, "log"> & { readonly keyring: Keyring },
+  { consensus, disk, gossipKeys, keyring }: ClusterPart & { readonly keyring: Keyring },
   { clock, logger }: Machine,
 ): Backups {
   return new Backups({
@@ -19,6 +18,8 @@ export function openBackups(
     region,
     folder: directory.snapshots,
     unwrap: (key) => keyring.keys.material.unwrap(key),
+    exportWrappingKey: (id) => new FileWrapper(directory.keystore).exportKey(id),
+    gossipKeys: () => gossipKeys.keys,
     diskRefusal: () => disk.refusal,
     clock,
     logger: logger.child("snapshot"),

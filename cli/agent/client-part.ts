@@ -15,7 +15,7 @@ import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { leftoversIn } from "./leftovers.ts";
 import { hostNetworksOf, networkConfig } from "./network-settings.ts";
 import { advertisedHttp, type AgentOptions } from "./options.ts";
-import { systemTimers } from "#cli/platform";
+import { revision, systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
 import { vaultClusters } from "./vault-settings.ts";
 
@@ -142,6 +142,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       reservableCores: client.reservable_cores,
       reserved: reservedOf(client.reserved),
       advertiseAddress: advertisedHttp(options),
+      revision: revision(),
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),

@@ -4,6 +4,7 @@ import type { Message } from "#core/raft";
 import { GossipKeys } from "#server/keyring";
 import { checkNoTwin, ClusterFile, Membership, openPools } from "#server/membership";
 import { Peers, RaftTransport, splitAddress } from "#server/peers";
+import { revision } from "#cli/platform";
 import { expandAddress } from "./auto-join.ts";
 import { advertised, clusterSettings } from "./cluster-settings.ts";
 import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
@@ -11,13 +12,13 @@ import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 import { renewIfLogIsGone } from "./raft-recovery.ts";
-import { revision } from "./revision.ts";
 
 /** Consensus, and its connections to the other servers. */
 export interface ClusterPart extends ConsensusPart {
   readonly identity: ServerIdentity;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly gossipKeys: GossipKeys;
 }
 
 interface Stored {
@@ -69,7 +70,7 @@ export async function openCluster(
   const { members } = consensus.status().configuration;
   const unique = await checkNoTwin({ ...own, clusterId: clusterId() }, members, visitor);
   visitor.close();
-  if (unique.ok) return ok({ ...opened.value, identity, peers, membership });
+  if (unique.ok) return ok({ ...opened.value, identity, peers, membership, gossipKeys });
   await opened.value.log.close();
   return unique;
 }
@@ -80,7 +81,7 @@ function openStored(
   known: ServerIdentity,
   machine: Machine,
 ): Result<Stored> {
-  const gossipKeys = GossipKeys.open(join(directory.root, "server", "serf.keyring"), settings.server?.encrypt);
+  const gossipKeys = GossipKeys.open(directory.gossipKeys, settings.server?.encrypt);
   if (!gossipKeys.ok) return gossipKeys;
   const file = ClusterFile.open(join(directory.root, "server", "cluster.json"), machine.stop);
   if (!file.ok) return file;
@@ -119,7 +120,7 @@ function membershipOf(
   return new Membership({ ...ports, ...pools, options: own, consensus, peers, file, gossipKeys, isDiskFull });
 }
 
-/** Returns this server's gossip tags. They have the same names as in Nomad, because external tools read them. */
+/** Returns this server's gossip tags. Most have the same names as in Nomad, because external tools read them. */
 function tagsOf({ settings, datacenter, region }: AgentOptions, id: string, address: string): Record<string, string> {
   const { bootstrapExpect, isNonVoter } = clusterSettings(settings);
   const { host, port } = splitAddress(address);
@@ -127,6 +128,7 @@ function tagsOf({ settings, datacenter, region }: AgentOptions, id: string, addr
     ...(bootstrapExpect === 1 && { bootstrap: "1" }),
     build: product.compatibleVersion,
     dc: datacenter,
+    drover_version: product.version,
     ...(bootstrapExpect > 0 && { expect: String(bootstrapExpect) }),
     id,
     ...(isNonVoter && { nonvoter: "1" }),

@@ -18,6 +18,8 @@ export interface DataDirectory {
   readonly raft: string;
   readonly snapshots: string;
   readonly keystore: string;
+  /** This is a file. */
+  readonly gossipKeys: string;
   readonly clientState: string;
   readonly allocations: string;
 }
@@ -64,6 +66,7 @@ export function openDataDirectory(
       raft: join(root, "server", "raft"),
       snapshots: join(root, "server", "snapshots"),
       keystore: join(root, "server", "keystore"),
+      gossipKeys: join(root, "server", "serf.keyring"),
       clientState,
       allocations: overrides.alloc ?? join(root, "alloc"),
     };
@@ -93,7 +96,7 @@ function makeFolder(path: string, mode: number): void {
   }
 }
 
-function ownUid(): number {
+export function ownUid(): number {
   return process.geteuid?.() ?? 0;
 }
 

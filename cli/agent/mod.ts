@@ -10,6 +10,7 @@ export { stopTasksOf } from "./client-part.ts";
 export { type DataDirectory, openDataDirectory, serverIdentity } from "./data-directory.ts";
 export { openServer, type ServerPart } from "./server-part.ts";
 export { type AgentFlags, type AgentOptions, resolveOptions } from "./options.ts";
+export { checkRestoreTarget, restoreDataDirectory } from "./restore-directory.ts";
 export { loadConfig } from "./load-config.ts";
 export { clusterSettings } from "./cluster-settings.ts";
 export { type FederationPart, openFederation } from "./federation-part.ts";

@@ -5,9 +5,9 @@ import { isReachable, type Member } from "#core/gossip";
 import { formatDuration } from "#core/values";
 import type { ClientNode } from "#client/node";
 import { joinAddress, splitAddress } from "#server/peers";
+import { revision } from "#cli/platform";
 import { clusterSettings, isAny } from "./cluster-settings.ts";
 import { advertisedHttp, type AgentOptions } from "./options.ts";
-import { revision } from "./revision.ts";
 import type { ServerPart } from "./server-part.ts";
 
 const NS_PER_MS = 1_000_000;

@@ -69,7 +69,7 @@ export async function openServer(
   const sharedWrapper = shareWrappingKeys(wrapper, directory.keystore, cluster.value, machine);
   const keyring = openKeyring(options, sharedWrapper, consensus, machine);
   const tokens = openTokens(options, directory.root, { consensus, keyring, disk }, machine);
-  const backups = openBackups(options, directory, { consensus, keyring, disk }, machine);
+  const backups = openBackups(options, directory, { ...cluster.value, keyring }, machine);
   return ok(assemble(options, machine, { ...cluster.value, sharedWrapper, keyring, tokens, backups }));
 }
 

@@ -54,6 +54,7 @@ const groups: Readonly<Record<string, string>> = {
   "operator root": "Provides access to root encryption keys",
   "operator scheduler": "Provides access to the scheduler configuration",
   "operator snapshot": "Saves, inspects and restores snapshots of the state",
+  "operator upgrade": "Prepares an upgrade of the agents",
   plugin: "Inspect plugins",
   policy: "Interact with admission policies",
   quota: "Interact with quotas",

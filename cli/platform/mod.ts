@@ -14,3 +14,4 @@ export {
   reachesLevel,
 } from "./logger.ts";
 export { systemClock, systemRandom, systemTimers } from "./platform.ts";
+export { revision } from "./revision.ts";

@@ -95,6 +95,14 @@ export const clusterEndpoints = {
     },
     help: "replaces the state of the region with an archive",
   },
+  // The path lies below that of `operator.upgradeCheck`, so that agents of release 0.1.0 forward the request.
+  "operator.entryTypes": {
+    methods: READ,
+    path: "/v1/operator/upgrade-check/entry-types",
+    kind: "read",
+    access: inRegion("operator:read"),
+    help: "the newest type of log entry that the region has written, or 0 if release 0.1.0 knows all its entries",
+  },
   "operator.upgradeCheck": {
     methods: READ,
     path: "/v1/operator/upgrade-check/:check",

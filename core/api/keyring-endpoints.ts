@@ -28,6 +28,13 @@ export const keyringEndpoints = {
     query: { force: { type: "bool", help: "remove the key even if it is in use" } },
     help: "removes a root key",
   },
+  "keyring.export": {
+    methods: READ,
+    path: "/v1/operator/keyring/export",
+    kind: "read",
+    access: { scope: "management" },
+    help: "the wrapping keys and gossip keys, which a backup needs besides the snapshot",
+  },
   // Listing and installing gossip keys needs a management token. Without TLS, a caller who knows such a key can join as
   // a server and read every token.
   "agent.keyring.list": {

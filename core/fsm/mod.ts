@@ -27,8 +27,16 @@ export {
 export { entryText } from "./entry-text.ts";
 export { encodeEntry } from "./entry.ts";
 export type { Outcome } from "./outcome.ts";
+export { restoredAt } from "./restore.ts";
 export { type PersistedState, persist, persistForBackup, restore, SnapshotReader } from "./snapshot.ts";
 export { oldestExpired, trimmedTimeline } from "./timelines.ts";
 export { stateHash } from "./state-hash.ts";
-export { type Applied, encodeCommand, entryTypeOf, isEntryTypeInUse, knownEntryTypes, StateMachine } from "./state-machine.ts";
+export {
+  type Applied,
+  encodeCommand,
+  entryTypeOf,
+  isEntryTypeInUse,
+  knownEntryTypes,
+  StateMachine,
+} from "./state-machine.ts";
 export { unknownCsiVolume } from "./csi.ts";

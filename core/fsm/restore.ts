@@ -1,7 +1,7 @@
 import { err, FailureError, ok, type Result } from "#core/base";
 import type { SharingState } from "#core/model";
 import { bytes, type InferFields, int, struct, text } from "#core/schema";
-import { noRestoration, type Restoration, RowTable, type Store } from "#core/store";
+import { noRestoration, type Restoration, RowTable, Store } from "#core/store";
 import type { Applying, Outcome } from "./outcome.ts";
 import { SnapshotReader } from "./snapshot.ts";
 
@@ -60,6 +60,11 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
   if (!read.ok && read.failure.code === "not_built")
     throw new FailureError({ ...read.failure, hint: "start a newer version of Drover" });
   return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;
+}
+
+/** Prepares a restored state for a new cluster, in whose log it takes the place of the entry at `index`. */
+export function restoredAt(restored: Store, index: number): Store {
+  return continuing(restored, { store: new Store(), index });
 }
 
 /**

@@ -37,7 +37,14 @@ import { autopilotRules } from "./autopilot.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { csiRules } from "./csi.ts";
-import { decodeEntry, encodeEntry, FIRST_RELEASE_TYPE_MAX, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
+import {
+  decodeEntry,
+  encodeEntry,
+  FIRST_RELEASE_TYPE_MAX,
+  FLAG_IGNORABLE,
+  type LogEntry,
+  type ReadEntry,
+} from "./entry.ts";
 import { statusOf } from "./job-status.ts";
 import { meshRules } from "./mesh.ts";
 import type { Applying, Outcome } from "./outcome.ts";

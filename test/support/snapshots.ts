@@ -1,4 +1,6 @@
+import { randomBytes } from "node:crypto";
 import { orThrow } from "#core/base";
+import { type AgentProcess, until } from "./agent-process.ts";
 
 /** Downloads a snapshot. With `isStale`, it contains the state of the server at `address` instead of the leader's. */
 export async function saveSnapshot(address: string, isStale = false): Promise<Buffer> {
@@ -20,4 +22,20 @@ export async function hashOfSnapshot(archive: Uint8Array): Promise<number> {
 
 export async function hashOfServer(address: string): Promise<number> {
   return hashOfSnapshot(await saveSnapshot(address, true));
+}
+
+/** Writes the variable `filler` until the server has a Raft snapshot that contains all earlier writes. */
+export async function writeUntilSnapshot(agent: AgentProcess): Promise<void> {
+  const indexOf = async (name: string): Promise<number> =>
+    Number((await agent.call<{ stats: { raft: Record<string, string> } }>("/v1/agent/self")).stats.raft[name]);
+  const write = (): Promise<unknown> =>
+    agent.call("/v1/var/filler", { Items: { value: randomBytes(20_000).toString("hex") } });
+  await write();
+  const index = await indexOf("last_log_index");
+  await until(
+    "a snapshot",
+    () => write().then(async () => (await indexOf("last_snapshot_index")) >= index),
+    undefined,
+    0,
+  );
 }

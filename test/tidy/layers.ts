@@ -53,6 +53,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   log: ["base"],
   gossip: ["base"],
   membership: [...nouns, "raft"],
+  upgrade: ["base"],
   runner: nouns,
   connect: [...nouns, "mesh"],
   consul: [...nouns, "store", "keyring", "discovery", "mesh", "connect"],
@@ -81,6 +82,7 @@ export const surfaceModules: readonly string[] = [
   "log",
   "fsm",
   "config",
+  "upgrade",
 ];
 
 /** The modules of core that the web UI may import. */
@@ -107,6 +109,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/client/driver/docker": ["dockerode", "tar-stream"],
   "services/server/http": ["fastify", "ws"],
   "services/server/sign-in": ["jose", "openid-client"],
+  "cli/backup": ["age-encryption", "tar-stream"],
   "cli/shell": ["ws"],
   "cli/diagnosis": ["tar-stream"],
   "integrations/envoy": ["@bufbuild/protobuf"],

@@ -26,6 +26,8 @@ export interface FingerprintConfig {
   readonly options: Readonly<Record<string, string>>;
   /** The address of the node's HTTP API, as `IP:port`. */
   readonly advertiseAddress: string;
+  /** The commit from which the agent was built. */
+  readonly revision?: string;
 }
 
 export interface ReservedConfig {

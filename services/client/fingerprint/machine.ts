@@ -54,6 +54,7 @@ export async function fingerprintMachine(
     "nomad.service_discovery": "true",
     "plugins.secrets.nomad.version": "1.0.0",
     [`${product.name}.version`]: product.version,
+    ...(config.revision && { [`${product.name}.revision`]: config.revision }),
   };
   const resources = resourcesOf(config, processor, network.value, named.value, { totalMhz, memoryMib, freeMib });
   const reserved = reservedOf(config, Math.floor(totalMhz / processor.cores));

@@ -24,6 +24,8 @@ test("a broken upload is not blamed on the disk", async () => {
     region: "global",
     folder: tmpdir(),
     unwrap: async () => ok(undefined),
+    exportWrappingKey: async () => ok(""),
+    gossipKeys: () => [],
     diskRefusal: () => undefined,
     clock: realClock,
     logger,

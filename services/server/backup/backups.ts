@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { type Clock, err, failure, FailureError, failureOf, type Logger, ok, type Result } from "#core/base";
+import { type Clock, err, failure, FailureError, failureOf, type Logger, ok, type Result, toBase64 } from "#core/base";
 import { persistForBackup } from "#core/fsm";
 import type { RootKey } from "#core/model";
 import type { Store } from "#core/store";
@@ -10,12 +10,22 @@ import { type Pieces, ScratchFile } from "./scratch-file.ts";
 /** The maximum number of snapshots that a server prepares or sends at the same time. */
 const SAVES_MAX = 4;
 
+/** The keys that a snapshot lacks, in Base64. */
+export interface BackupKeys {
+  /** The keys of the keystore, by their ids. */
+  readonly WrappingKeys: Readonly<Record<string, string>>;
+  /** The primary key is first. */
+  readonly GossipKeys: readonly string[];
+}
+
 export interface BackupPorts {
   readonly consensus: Consensus;
   readonly region: string;
   /** The folder for temporary files. */
   readonly folder: string;
   readonly unwrap: (key: RootKey) => Promise<Result<unknown>>;
+  readonly exportWrappingKey: (id: string) => Promise<Result<string>>;
+  readonly gossipKeys: () => readonly Uint8Array[];
   readonly diskRefusal: () => Result<never> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -43,6 +53,20 @@ export class Backups {
       await this.#write(archive);
       return use(archive);
     }).finally(() => this.#saves--);
+  }
+
+  /**
+   * Returns the keys that the current state needs. Wrapping keys that this server cannot read are left out, such as those
+   * of a key service.
+   */
+  async keys(): Promise<BackupKeys> {
+    const { consensus, exportWrappingKey, gossipKeys } = this.#ports;
+    const wrappingKeys: Record<string, string> = {};
+    for (const id of new Set(consensus.store.rootKeys.all.map(({ dataKey }) => dataKey.wrappingKeyId))) {
+      const key = await exportWrappingKey(id);
+      if (key.ok) wrappingKeys[id] = key.value;
+    }
+    return { WrappingKeys: wrappingKeys, GossipKeys: gossipKeys().map(toBase64) };
   }
 
   /** Replaces the state of the region. Nothing reaches the log before the whole archive has been verified. */

@@ -1,4 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
+import { appendFileSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 
@@ -37,6 +38,12 @@ export class ScratchFile implements AsyncDisposable {
       this.#bytes += piece.length;
       await this.#handle.appendFile(piece);
     }
+  }
+
+  appendNow(piece: Uint8Array): void {
+    this.#hash.update(piece);
+    this.#bytes += piece.length;
+    appendFileSync(this.#handle.fd, piece);
   }
 
   async *read(): AsyncGenerator<Uint8Array> {

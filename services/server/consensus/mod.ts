@@ -4,5 +4,5 @@
  */
 export { Consensus, type Machine } from "./consensus.ts";
 export type { Written } from "./proposals.ts";
-export { restoreNewest } from "./snapshot-format.ts";
+export { restoreNewest, snapshotPieces } from "./snapshot-format.ts";
 export { Replication } from "./replication.ts";

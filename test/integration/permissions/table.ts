@@ -402,6 +402,8 @@ const operators = [
   row("GET /v1/operator/region/authority", "operator:read"),
   row("WRITE /v1/operator/region/authority?to=global", MANAGEMENT),
   row("GET /v1/operator/upgrade-check/vault-workload-identity", "operator:read"),
+  row("GET /v1/operator/upgrade-check/entry-types", "operator:read"),
+  row("GET /v1/operator/keyring/export", MANAGEMENT),
   row("GET /v1/operator/snapshot", "operator:snapshot-save", { answers: /^200 |^429 this server is already saving/ }),
   row("WRITE /v1/operator/snapshot", MANAGEMENT, { answers: /^500 failed to restore|^409 .* another restore/ }),
   row("WRITE /v1/system/reconcile/summaries", MANAGEMENT),

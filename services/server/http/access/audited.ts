@@ -19,6 +19,9 @@ const READ_ONLY: ReadonlySet<EndpointName> = new Set([
   "search.fuzzy",
 ]);
 
+/** These endpoints change nothing, but are audited as actions because they reveal keys. */
+const KEY_READS: ReadonlySet<EndpointName> = new Set(["agent.keyring.list", "keyring.export"]);
+
 /**
  * Runs the handler of a request that the guard has let through, and records actions and denials in the audit log. It
  * returns a promise only if the handler does.
@@ -49,7 +52,7 @@ export function auditForwarded(request: ApiRequest, region: string, status: numb
 }
 
 function isAction(request: ApiRequest): boolean {
-  return !READ_ONLY.has(request.endpoint) && hasEffect(request);
+  return KEY_READS.has(request.endpoint) || (!READ_ONLY.has(request.endpoint) && hasEffect(request));
 }
 
 function runAction(request: ApiRequest, ports: HttpPorts, audit: AuditLog): Answer | Promise<Answer> {

@@ -2,7 +2,7 @@ import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { parseBool } from "#core/api";
 import { failure, ok, type Timers } from "#core/base";
-import { failed, type Reply } from "../reply.ts";
+import { failed, json, type Reply } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 /** The time limit for downloading a snapshot. */
@@ -34,6 +34,8 @@ const restore: Handler = async ({ upload, query }, { backups, timers }) => {
   return failed({ ...restored.failure, message: `failed to restore from snapshot: ${restored.failure.message}` });
 };
 
+const exportKeys: Handler = async (_, { backups }) => json(JSON.stringify(await backups.keys()));
+
 async function* untilSilent(upload: Readable, timers: Timers): AsyncGenerator<Uint8Array> {
   const arm = () => timers.after(UPLOAD_PAUSE_MAX_MS, () => upload.destroy(new Error("the upload has stalled")));
   let timeout = arm();
@@ -48,4 +50,8 @@ async function* untilSilent(upload: Readable, timers: Timers): AsyncGenerator<Ui
   }
 }
 
-export const snapshotHandlers = { "operator.snapshot": save, "operator.restore": restore } satisfies Partial<Handlers>;
+export const snapshotHandlers = {
+  "operator.snapshot": save,
+  "operator.restore": restore,
+  "keyring.export": exportKeys,
+} satisfies Partial<Handlers>;

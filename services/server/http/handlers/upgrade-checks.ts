@@ -5,7 +5,7 @@ import { encodeJson } from "#core/wire";
 import { encodeList } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer } from "../read.ts";
-import { text } from "../reply.ts";
+import { json, text } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { jobStub, nodeStub } from "../stubs.ts";
 import type { Handler, Handlers } from "./handler.ts";
@@ -56,4 +56,9 @@ function isOutdated({ attributes }: Node): boolean {
   return /^(?:0|1\.[0-6])\./.test(attributes?.["nomad.version"] ?? "");
 }
 
-export const upgradeCheckHandlers = { "operator.upgradeCheck": check } satisfies Partial<Handlers>;
+const entryTypes: Handler = (_, { state }) => json(JSON.stringify({ NewestEntryType: state.store().newestEntryType }));
+
+export const upgradeCheckHandlers = {
+  "operator.upgradeCheck": check,
+  "operator.entryTypes": entryTypes,
+} satisfies Partial<Handlers>;
