@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { checkout } from "#test/support";
@@ -17,7 +17,7 @@ export async function lastRelease(): Promise<string> {
   return commit;
 }
 
-/** Builds a commit in a new folder, and returns the path of its program. */
+/** Builds a commit without its web UI in a new folder, and returns the path of its program. */
 export async function buildCommit(commit: string, cwd: string): Promise<string> {
   mkdirSync(cwd);
   await run("git", ["archive", "--output", join(cwd, "source.tar"), commit], { cwd: checkout });
@@ -27,7 +27,10 @@ export async function buildCommit(commit: string, cwd: string): Promise<string> 
     symlinkSync(join(checkout, "node_modules"), join(cwd, "node_modules"));
   else await run("npm", ["ci", "--ignore-scripts"], { cwd });
   await run(join(cwd, "node_modules/.bin/tsc"), ["-b", "tsconfig.build.json", "--noCheck"], { cwd });
+  writeFileSync(join(cwd, "dist/cli/build/ui.js"), "export function buildUi() {}\n");
   await run(process.execPath, ["dist/cli/build/main.js"], { cwd });
+  // The build asks Git for its commit, but the folder is not a clone.
+  writeFileSync(join(cwd, "dist/revision"), commit);
   return join(cwd, "bin/drover");
 }
 
