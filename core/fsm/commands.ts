@@ -51,7 +51,7 @@ import {
 import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
-import { restoreCommandTypes } from "./restore.ts";
+import { restoreCommandTypes } from "./restore-commands.ts";
 import { rolloutCommandTypes } from "./rollout-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { sharingCommandTypes } from "./sharing-commands.ts";

@@ -1,20 +1,9 @@
 import { err, FailureError, ok, type Result } from "#core/base";
 import type { SharingState } from "#core/model";
-import { bytes, type InferFields, int, struct, text } from "#core/schema";
 import { noRestoration, type Restoration, RowTable, Store } from "#core/store";
 import type { Applying, Outcome } from "./outcome.ts";
+import type { Part, Upload } from "./restore-commands.ts";
 import { SnapshotReader } from "./snapshot.ts";
-
-const partFields = { uploadId: text(1), position: int(2), data: bytes(3) };
-const uploadFields = { uploadId: text(1) };
-type Upload = InferFields<typeof uploadFields>;
-
-/** An operator's snapshot travels through the log in parts. One last entry then replaces the state on every server. */
-export const restoreCommandTypes = {
-  restorePart: { number: 260, payload: struct("RestorePart", partFields) },
-  restoreFinish: { number: 261, payload: struct("RestoreFinish", uploadFields) },
-  restoreCancel: { number: 262, payload: struct("RestoreCancel", uploadFields) },
-} as const;
 
 export const restoreRules = { restorePart: addPart, restoreFinish: finish, restoreCancel: cancel };
 
@@ -28,7 +17,7 @@ const interrupted = err("conflict", "a change of leader has interrupted the rest
  */
 const readers = new WeakMap<Restoration, SnapshotReader>();
 
-function addPart({ store }: Applying, { uploadId, position, data }: InferFields<typeof partFields>): Result<Outcome> {
+function addPart({ store }: Applying, { uploadId, position, data }: Part): Result<Outcome> {
   const before = position === 0 ? { ...store.restoration, uploadId, parts: [] } : store.restoration;
   if (before.uploadId !== uploadId || before.parts.length !== position) return interrupted;
   const [reader, part] = [readerOf(before), new Uint8Array(data)];
