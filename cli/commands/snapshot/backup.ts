@@ -12,9 +12,9 @@ import {
   writeBackup,
 } from "#cli/backup";
 import { type Command, type Context, fail, failUsage, readTextFile } from "#cli/shell";
-import { downloadSnapshot, saveWhole, staleFlag } from "../snapshot/download.ts";
+import { downloadSnapshot, saveWhole, staleFlag } from "./download.ts";
 import { passphraseFlag, readNewPassphrase } from "./passphrase.ts";
-import { showSummary } from "./summary.ts";
+import { showSummary } from "./backup-summary.ts";
 
 const PREFIX = "Error writing the backup: ";
 

@@ -6,7 +6,7 @@ import { checkRestoreTarget, restoreDataDirectory } from "#cli/agent";
 import { type Backup, readBackup } from "#cli/backup";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { passphraseFlag, readPassphrase } from "./passphrase.ts";
-import { showSummary } from "./summary.ts";
+import { showSummary } from "./backup-summary.ts";
 
 export const command: Command = {
   path: ["operator", "restore"],
