@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import { ok, product, type Result } from "#core/base";
 import { columns } from "#cli/render";
 import {
   type Command,
@@ -38,7 +38,7 @@ async function run(context: Context): Promise<number> {
   members.sort((left, right) => left.Name.localeCompare(right.Name));
   if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(members));
   const leaders = await leadersOf(members, context);
-  io.out(`${table(members, leaders, flags.bool("verbose") || flags.bool("detailed"))}\n`);
+  io.out(`${table(shownMembers(members, context), leaders, flags.bool("verbose") || flags.bool("detailed"))}\n`);
   for (const [region, leader] of leaders)
     if (!leader.ok)
       fail(context, `Error determining leaders: ${region === own ? "" : `Region "${region}": `}`, leader.failure);
@@ -67,6 +67,12 @@ async function leadersOf(members: readonly Member[], { api }: Context): Promise<
     return [region, answer.ok ? ok((JSON.parse(answer.value.body) as string).replace(/[[\]]/g, "")) : answer];
   };
   return new Map(await Promise.all([...regions].map(ask)));
+}
+
+/** Under the name `nomad`, Drover's own tag is left out, because scripts may rely on Nomad's exact output. */
+function shownMembers(members: readonly Member[], { program }: Context): readonly Member[] {
+  if (program !== product.compatibleName) return members;
+  return members.map(({ Tags: { drover_version: _version, ...Tags }, ...member }) => ({ ...member, Tags }));
 }
 
 function table(members: readonly Member[], leaders: Leaders, isVerbose: boolean): string {
