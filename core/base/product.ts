@@ -2,7 +2,7 @@
 export const product = {
   name: "drover",
   displayName: "Drover",
-  version: "0.1.0",
+  version: "0.2.0",
   license: "Apache-2.0",
   /** Clients that ask for a Nomad version get this one (`attr.nomad.version` and the member tag `build`). */
   compatibleVersion: "2.0.6",

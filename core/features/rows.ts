@@ -19,7 +19,7 @@ export interface Row {
   readonly isWanted?: (value: never) => boolean;
   /**
    * Says what this version lacks and what to do instead, where the name of the block does not say it. The text
-   * continues a sentence that begins with the version, as in `Drover 0.1.0 does not …`.
+   * continues a sentence that begins with the version, as in `Drover 0.2.0 does not …`.
    */
   readonly explanation?: string;
 }

@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { product } from "#core/base";
 import { AgentProcess, checkout, drover, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-commands-"));
@@ -95,7 +96,7 @@ test("the API warns about an unsupported field and job run -json refuses it, and
   const sent = { Job: { ID: "api", Name: "api", Type: "batch", TaskGroups: [{ Name: "work", Tasks: [task] }] } };
   const field = "Job.TaskGroups[0].Tasks[0].Artifacts[0]: ";
   const { Warnings } = await agent.call<{ Warnings: string }>("/v1/validate/job", sent);
-  expect(Warnings).toContain(`${field}Drover 0.1.0 cannot download with Mercurial`);
+  expect(Warnings).toContain(`${field}Drover ${product.version} cannot download with Mercurial`);
   writeFileSync(join(folder, "job.json"), JSON.stringify(sent));
   const { code, out } = await cli(agent.address, "job", "run", "-json", "job.json");
   expect([code, out]).toEqual([1, expect.stringContaining(field)]);
