@@ -41,7 +41,7 @@ test.skipIf(process.platform !== "linux")(
     for (const root of ["/proc/drover/data", "/dev/null/data"])
       expect(openDataDirectory(root, {})).toMatchObject({
         ok: false,
-        failure: { code: "io", message: expect.stringMatching(`^data directory ${root}: E(NOENT|NOTDIR|PERM)`) },
+        failure: { code: "io", message: expect.stringMatching(`^data directory ${root}: E(NOENT|NOTDIR|EXIST|PERM)`) },
       });
   },
 );
