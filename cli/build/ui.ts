@@ -6,6 +6,9 @@ import { gzipSync } from "node:zlib";
 /** The folders and files from which the web UI is built, relative to the checkout. */
 const SOURCES = ["ui", "core", "cli/build/ui.ts", "package-lock.json"];
 const BROWSERS = ["chrome123", "firefox121", "safari17.5"];
+/** The file that lists the bundled packages with their licences, which must be distributed with them. */
+const LICENSES = "licenses.json";
+const FONT = "@fontsource-variable/inter";
 
 /** Bundles the web UI into `folder`, unless that already holds the result for the current sources. */
 export async function buildUi(checkout: string, folder: string): Promise<void> {
@@ -29,6 +32,7 @@ export async function buildUi(checkout: string, folder: string): Promise<void> {
       assetsInlineLimit: 0,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
+      license: { fileName: LICENSES },
       // Each further file of the first view costs a request, and a browser sends only six at once.
       rolldownOptions: {
         ...rolldownOptions,
@@ -37,6 +41,7 @@ export async function buildUi(checkout: string, folder: string): Promise<void> {
     },
   });
   addHeadStart(folder);
+  addFontLicense(checkout, folder);
   for (const name of readdirSync(join(folder, "assets")).filter((each) => /\.(?:js|css|svg)$/.test(each))) {
     const path = join(folder, "assets", name);
     writeFileSync(`${path}.gz`, gzipSync(readFileSync(path)));
@@ -59,6 +64,15 @@ function addHeadStart(folder: string): void {
     `<link rel="preload" as="font" crossorigin href="/ui/assets/${font}">`,
   ];
   writeFileSync(page, readFileSync(page, "utf8").replace("<script", `${tags.join("\n    ")}\n    <script`));
+}
+
+/** Vite lists only the packages from which it takes code. */
+function addFontLicense(checkout: string, folder: string): void {
+  const read = (name: string): string => readFileSync(join(checkout, "node_modules", FONT, name), "utf8");
+  const { version, license } = JSON.parse(read("package.json")) as { version: string; license: string };
+  const listed = JSON.parse(readFileSync(join(folder, LICENSES), "utf8")) as object[];
+  const font = { name: FONT, version, identifier: license, text: read("LICENSE") };
+  writeFileSync(join(folder, LICENSES), JSON.stringify([...listed, font], undefined, 2));
 }
 
 /** Returns a hash of the names, sizes and modification times of the sources. */
