@@ -1,6 +1,6 @@
 "use strict";
-// Runs `npm test`, `npm run check`, `sim`, `bench`, `docs`, `fuzz` and `soak`. It first installs and builds what the
-// command needs. This file uses no packages, because it must run before any are installed.
+// Runs `npm test`, `npm run check`, `sim`, `bench`, `docs`, `fuzz`, `soak` and `package`. It first installs and builds
+// what the command needs. This file uses no packages, because it must run before any are installed.
 const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
 const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
@@ -71,6 +71,10 @@ const commands = {
   docs: (args) => runBuilt("dist/test/reference/main.js", args),
   fuzz: (args) => runBuilt("dist/test/fuzz/main.js", args),
   soak: (args) => runBuilt("dist/test/soak/main.js", args),
+  package(args) {
+    build("tsconfig.build.json");
+    process.exit(run(process.execPath, [join(root, "dist/cli/build/package/main.js"), ...args]));
+  },
 };
 
 /** The maximum number of failed files to repeat. More failures mean a real bug, so repeating would only waste time. */
