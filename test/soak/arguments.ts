@@ -26,6 +26,7 @@ export const usage = `usage: npm run soak -- faults [options]   repeat every fau
        npm run soak -- secrets [options]  run the faults of Vault and Consul 200 times (20 trials of ten rounds)
        npm run soak -- federation [options]
                                           cut distant regions off during 50 rollouts (two trials of 25 rounds); needs root
+       npm run soak -- machine [options]  boot Debian in QEMU, and install, upgrade and purge the package (one trial); needs root
        npm run soak -- ci                 every fault once
        npm run soak -- takeover [options] kill an agent 1,000 times (ten trials) while tasks of all drivers run; needs root
 
@@ -47,6 +48,7 @@ const TIMES: ReadonlyMap<string, number> = new Map([
   ["region", 5],
   ["secrets", 20],
   ["federation", 2],
+  ["machine", 1],
   ["ci", 1],
 ]);
 const ROUNDS: ReadonlyMap<string, number> = new Map([
@@ -74,7 +76,7 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     const [name, ...rest] = positionals;
     const usualTimes = TIMES.get(name ?? "");
     if (usualTimes === undefined || rest.length > 0)
-      return err("bad_request", "name one of: faults, rollout, takeover, region, secrets, federation, ci");
+      return err("bad_request", "name one of: faults, rollout, takeover, region, secrets, federation, machine, ci");
     const isShort = name === "ci";
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();

@@ -10,6 +10,7 @@ import { federation } from "./federation/fault.ts";
 import { Figures } from "./figures.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
+import { machine } from "./machine/fault.ts";
 import { progressiveKills, progressiveUnderLoad } from "./progressive-fault.ts";
 import { regionFaults, shortRegionFault } from "./region/faults.ts";
 import { killedInRollout } from "./rollout-fault.ts";
@@ -40,6 +41,7 @@ const groups: readonly (readonly Fault[])[] = [
   [secretsMatrix],
   [federation],
   [progressiveKills, progressiveUnderLoad],
+  [machine],
 ];
 
 /** The default number of concurrent trials. Trials mostly wait, so they can share the processors. */
@@ -131,6 +133,7 @@ async function main(argv: readonly string[]): Promise<number> {
     swappedLinks,
     secretsMatrix,
     federation,
+    machine,
   ];
   const isBusy = faults.every((fault) => busy.includes(fault));
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;

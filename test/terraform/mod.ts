@@ -1,0 +1,2 @@
+/** Runs the real Terraform on the modules in deploy/terraform, for tests and soak runs. */
+export { Workspace } from "./workspace.ts";
