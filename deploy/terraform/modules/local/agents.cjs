@@ -249,7 +249,7 @@ async function destroy() {
         // Only a running client releases the mounts and networks of its tasks.
         region.drain(client, "-force");
       } catch (error) {
-        console.log(`${client.name} was not drained, so its tasks are ended directly. ${error.message}`);
+        process.stdout.write(`${client.name} was not drained, so its tasks are ended directly. ${error.message}\n`);
       }
       await region.remove(client, "SIGTERM");
     }
@@ -261,6 +261,6 @@ async function destroy() {
 }
 
 (process.argv[2] === "destroy" ? destroy() : apply()).catch((error) => {
-  console.error(error.message);
+  process.stderr.write(`${error.message}\n`);
   process.exit(1);
 });
