@@ -1,5 +1,5 @@
 import type { EndpointName } from "#core/api";
-import { orThrow } from "#core/base";
+import { err, orThrow } from "#core/base";
 import {
   AclPolicy,
   AclPolicyStub,
@@ -44,7 +44,7 @@ export async function readInventory(
   const self = await unlessDenied(remote.read("agent.self", AgentSelf));
   const nodes = await reader.list("nodes", "nodes.list", NodeListStub);
   const plugins = await reader.list("CSI plugins", "plugins.list", CSIPluginListStub, { type: "csi" });
-  await reader.listRegion(known.access, new Map(nodes.map(({ id, name }) => [id, name])));
+  await reader.listRegion(known.access, nodes);
   await forEachAtOnce(reader.reads, REQUESTS_AT_ONCE, (read) => read());
   return {
     ...reader.found,
@@ -69,6 +69,7 @@ class InventoryReader {
   readonly reads: (() => Promise<void>)[] = [];
   readonly #remote: Remote;
   readonly #wants: (key: string) => boolean;
+  readonly #nodeNames = new Map<string, string>();
 
   constructor(remote: Remote, wants: (key: string) => boolean) {
     this.#remote = remote;
@@ -81,14 +82,15 @@ class InventoryReader {
     );
   }
 
-  async listRegion(access: Inventory["access"], nodeNames: ReadonlyMap<string, string>): Promise<void> {
+  async listRegion(access: Inventory["access"], nodes: readonly NodeListStub[]): Promise<void> {
+    for (const { id, name } of nodes) this.#nodeNames.set(id, name);
     for (const pool of await this.list("node pools", "pools.list", NodePool))
       this.#add("pool", [pool.name], async () => pool);
     if (access !== "disabled") await this.#listAccessControl();
     // Each namespace is listed separately, because `*` silently leaves out those that the token may not list.
     await forEachAtOnce(await this.list("namespaces", "namespaces.list", Namespace), REQUESTS_AT_ONCE, async (each) => {
       this.#add("namespace", [each.name], async () => each);
-      await this.#listVolumes(each.name, nodeNames);
+      await this.#listVolumes(each.name);
       await this.#listVariablesAndJobs(each.name);
     });
   }
@@ -100,15 +102,15 @@ class InventoryReader {
       this.#add("role", [role.name], async () => role);
   }
 
-  async #listVolumes(namespace: string, nodeNames: ReadonlyMap<string, string>): Promise<void> {
+  async #listVolumes(namespace: string): Promise<void> {
     const query = { namespace };
     const hosted = await this.list(`host volumes in ${namespace}`, "volumes.list", HostVolumeStub, {
       ...query,
       type: "host",
     });
-    for (const { id, name, nodeId } of hosted)
-      this.#add("host-volume", [namespace, `${name}@${nodeNames.get(nodeId) ?? nodeId}`], () =>
-        this.#remote.read("volume.read", HostVolume, { params: { id }, query }),
+    for (const volume of hosted)
+      this.#add("host-volume", [namespace, this.#nameWithNode(volume)], () =>
+        this.#remote.read("volume.read", HostVolume, { params: { id: volume.id }, query }),
       );
     for (const { id } of await this.list(`CSI volumes in ${namespace}`, "volumes.list", CSIVolListStub, {
       ...query,
@@ -146,7 +148,27 @@ class InventoryReader {
     if (!this.#wants(key) && !kind.endsWith("-volume")) return;
     this.reads.push(async () => {
       const value = await unlessDenied(read(), () => unreadable.add(key));
-      if (value) items.set(key, { kind, key, value } as Item);
+      if (!value) return;
+      const item = { kind, key, value } as Item;
+      // The plan shows and selects the key, but the target stores the object under the name that it contains.
+      const actual = itemKey(kind, ...this.#namesOf(item));
+      if (actual !== key)
+        orThrow(
+          err("corrupt", `it answered the request for ${key} with ${actual}`, {
+            hint: "check this cluster, and any proxy in front of it",
+          }),
+        );
+      items.set(key, item);
     });
+  }
+
+  #namesOf({ kind, value }: Item): string[] {
+    if (kind === "variable") return [value.namespace, value.path];
+    if (kind === "host-volume") return [value.namespace, this.#nameWithNode(value)];
+    return kind === "job" || kind === "csi-volume" ? [value.namespace, value.id] : [value.name];
+  }
+
+  #nameWithNode({ name, nodeId }: Pick<HostVolume, "name" | "nodeId">): string {
+    return `${name}@${this.#nodeNames.get(nodeId) ?? nodeId}`;
   }
 }
