@@ -33,7 +33,8 @@ interface MoveRequest extends MoveOptions, Pace {
 }
 
 /** Reads both regions, shows the plan, and applies it if the user agrees. Returns the exit code. */
-export async function runMove(context: Context, request: MoveRequest): Promise<number> {
+export async function runMove(caller: Context, request: MoveRequest): Promise<number> {
+  const context = withPrintableOutput(caller);
   const remoteOf = ({ api, address }: Side): Remote =>
     new Remote(api, address, async (read) =>
       context.signal.aborted ? err("cancelled", "the command was interrupted") : untilAnswered(context, read),
@@ -55,6 +56,20 @@ export async function runMove(context: Context, request: MoveRequest): Promise<n
     if (error instanceof FailureError) return fail(context, "Error: ", error.failure);
     throw error;
   }
+}
+
+/** Names and errors come from the other cluster, which could use control characters to erase lines of the plan. */
+function withPrintableOutput(context: Context): Context {
+  const { io } = context;
+  const printable = (text: string): string => text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, "?");
+  return {
+    ...context,
+    io: {
+      ...io,
+      out: (text) => io.out(typeof text === "string" ? printable(text) : text),
+      err: (text) => io.err(printable(text)),
+    },
+  };
 }
 
 async function plan(request: MoveRequest, source: Remote, target: Remote) {

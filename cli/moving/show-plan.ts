@@ -24,9 +24,13 @@ export function planText(steps: readonly MoveStep[], source: Inventory, target: 
 function stepText({ item, action, notes, stopsSource }: MoveStep): string {
   const stop = stopsSource === undefined ? "" : ", and stop it in the source";
   return [
-    `${action.padEnd(10)}${item.key}${stop}`,
-    ...notes.map((note) => " ".repeat(12) + note.replace(/\s+/g, " ").trim()),
+    `${action.padEnd(10)}${oneLine(item.key)}${stop}`,
+    ...notes.map((note) => " ".repeat(12) + oneLine(note)),
   ].join("\n");
+}
+
+function oneLine(text: string): string {
+  return text.replace(/\s+/g, " ").trim();
 }
 
 function remarks(source: Inventory, target: Inventory): string[] {

@@ -33,3 +33,8 @@ test.each<[string, Answers]>([
 ])("refuses %s if the source has listed it under another name", async (key, source) => {
   expect(await plan(source)).toMatchObject({ code: 1, out: expect.stringContaining(`a with ${key}\n`) });
 });
+
+test("prints no control characters from the source", async () => {
+  const { out } = await plan({ "node/pools": [{ Name: "a\u001b[2K\nequal" }] });
+  expect(out).toContain("pool:a?[2K equal\n");
+});
