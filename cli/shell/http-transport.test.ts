@@ -73,3 +73,12 @@ test("calling the RPC port gives a hint to use the HTTP port", async () => {
   rpc.close();
   expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("may be the RPC port") as string } });
 });
+
+test("a request gives up on an answer that is too long, without waiting for its end", async () => {
+  const talker = createHttpServer((_request, response) => response.write("12345")).listen(0, "127.0.0.1");
+  await once(talker, "listening");
+  const address = `http://127.0.0.1:${(talker.address() as AddressInfo).port}`;
+  const answer = await new HttpTransport({ address, token: "", answerBytesMax: 4 }).send({ method: "GET", path: "/" });
+  talker.close();
+  expect(answer).toMatchObject({ failure: { message: "the answer to / is longer than 4 bytes" } });
+});

@@ -1,3 +1,4 @@
+import { constants } from "node:buffer";
 import { Agent, type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
@@ -19,6 +20,8 @@ export interface TransportOptions {
   readonly token: string;
   readonly tls?: TlsSettings;
   readonly patience?: Patience;
+  /** Limits the answers that `send` holds in memory. The default is the length of the longest possible string. */
+  readonly answerBytesMax?: number;
 }
 
 export interface RequestExtras {
@@ -34,19 +37,30 @@ export class HttpTransport implements ApiTransport {
   readonly #address: string;
   readonly #token: string;
   readonly #patience: Patience;
+  readonly #answerBytesMax: number;
   readonly #tls: Result<TlsOptions>;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
 
-  constructor({ address, token, patience, tls = {} }: TransportOptions) {
+  constructor({ address, token, patience, answerBytesMax, tls = {} }: TransportOptions) {
     this.#tls = /^https:/i.test(address) ? loadTls(tls) : ok({});
     this.#patience = patience ?? defaultPatience;
+    this.#answerBytesMax = answerBytesMax ?? constants.MAX_STRING_LENGTH;
     this.#address = address.replace(/\/$/, "");
     this.#token = token;
   }
 
   async send(request: Request): Promise<Result<ApiResponse>> {
     const chunks: Uint8Array[] = [];
-    const answer = await this.#exchange(request, undefined, (chunk) => chunks.push(chunk));
+    let bytes = 0;
+    const answer = await this.#exchange(request, undefined, (chunk, message) => {
+      bytes += chunk.length;
+      if (bytes <= this.#answerBytesMax) chunks.push(chunk);
+      else message.destroy(new Error("the answer is too long"));
+    });
+    if (bytes > this.#answerBytesMax)
+      return err("invalid", `the answer to ${request.path} is longer than ${this.#answerBytesMax} bytes`, {
+        hint: "check that the address belongs to an agent",
+      });
     return answer.ok ? ok(responseOf(answer.value, Buffer.concat(chunks).toString("utf8"))) : answer;
   }
 

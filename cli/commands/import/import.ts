@@ -5,6 +5,7 @@ import { runMove } from "#cli/moving";
 import { type Command, type Context, fail, failUsage, HttpTransport } from "#cli/shell";
 
 const JOBS_AT_ONCE_MAX = 64;
+const OTHER_ANSWER_BYTES_MAX = 128 * 1024 * 1024;
 
 export const command: Command = {
   path: ["import"],
@@ -87,6 +88,7 @@ async function run(context: Context): Promise<number> {
   const transport = new HttpTransport({
     address,
     token: flags.text("other-token") ?? env["DROVER_OTHER_TOKEN"] ?? "",
+    answerBytesMax: OTHER_ANSWER_BYTES_MAX,
     tls: {
       ca: flags.text("other-ca-cert"),
       cert: flags.text("other-client-cert"),
