@@ -3,6 +3,7 @@ import { err, FailureError, orThrow, type Result } from "#core/base";
 import type { Struct } from "#core/schema";
 
 const PAGE_ROWS = 500;
+const PAGES_MAX = 1000;
 export const REQUESTS_AT_ONCE = 4;
 
 type Request = NonNullable<Parameters<ApiClient["call"]>[1]>;
@@ -36,7 +37,10 @@ export class Remote {
   async list<T>(name: EndpointName, noun: Struct<T>, request: Request = {}): Promise<T[]> {
     const pages = new Map<string, readonly T[]>();
     for (let token: string | undefined = ""; token !== undefined; ) {
-      if (pages.has(token)) orThrow(err("corrupt", `the pages of ${this.api.pathOf(name, request)} repeat themselves`));
+      if (pages.has(token) || pages.size === PAGES_MAX) {
+        const problem = pages.has(token) ? "repeats a page" : `has more than ${PAGES_MAX} pages`;
+        orThrow(err("corrupt", `the list ${this.api.pathOf(name, request)} ${problem}`));
+      }
       const query = { ...request.query, per_page: PAGE_ROWS, next_token: token };
       const answer = await this.find(name, { ...request, query });
       pages.set(token, answer ? orThrow(this.api.rowsOf(answer, noun)) : []);
