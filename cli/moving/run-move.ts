@@ -1,5 +1,5 @@
 import type { ApiClient } from "#core/api";
-import { err, failure, FailureError, orThrow } from "#core/base";
+import { err, failure, FailureError, matchesGlob, orThrow } from "#core/base";
 import {
   hasWork,
   type Inventory,
@@ -81,15 +81,7 @@ async function plan(request: MoveRequest, source: Remote, target: Remote) {
     source,
     readInventory(source, first, (key) => selects(request, key)),
   );
-  const unmatched = request.only.find(
-    (pattern) => ![...from.keys].some((key) => selects({ ...request, only: [pattern], except: [] }, key)),
-  );
-  if (unmatched !== undefined)
-    orThrow(
-      err("not_found", `nothing in the source matches -only ${unmatched}`, {
-        hint: "a key looks like job:default/web",
-      }),
-    );
+  refuseUnmatched(request, [...from.keys]);
   const to = await naming(
     target,
     readInventory(target, second, (key) => from.items.has(key)),
@@ -101,6 +93,19 @@ async function plan(request: MoveRequest, source: Remote, target: Remote) {
     if (refusal !== "") refusals.set(item.key, refusal);
   });
   return { from, to, steps: refusals.size === 0 ? steps : orThrow(planMove(from, to, request, refusals)) };
+}
+
+/** A mistyped -except would otherwise move, and perhaps stop, the very job that it was meant to protect. */
+function refuseUnmatched(options: MoveOptions, keys: readonly string[]): void {
+  for (const option of ["only", "except"] as const) {
+    const unmatched = options[option].find((pattern) => !keys.some((key) => matchesGlob(key, pattern)));
+    if (unmatched !== undefined)
+      orThrow(
+        err("not_found", `nothing in the source matches -${option} ${unmatched}`, {
+          hint: "a key looks like job:default/web",
+        }),
+      );
+  }
 }
 
 async function contact(remote: Remote, { isOwn }: Side, { allowsPartial }: MoveRequest) {

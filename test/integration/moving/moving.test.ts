@@ -156,6 +156,11 @@ describe.skipIf(!hasGo())("a move between two clusters", () => {
     expect(await fresh.call("/v1/namespaces")).toHaveLength(1);
   });
 
+  test("refuses an exception that matches nothing", async () => {
+    const { out } = await move("-from", "-except", "job:database", "-only", "pool:*");
+    expect(out).toContain("nothing in the source matches -except job:database");
+  });
+
   test("notices a token that sees only part of the source", async () => {
     const { SecretID } = await old.call<{ SecretID: string }>("/v1/acl/token", {
       Type: "client",
