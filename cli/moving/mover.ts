@@ -1,4 +1,4 @@
-import { err, failureOf, messageWithHint, orThrow } from "#core/base";
+import { err, FailureError, failureOf, messageWithHint, orThrow } from "#core/base";
 import {
   AllocListStub,
   CSIPluginListStub,
@@ -28,7 +28,7 @@ import { formatDuration } from "#core/values";
 import { encodeJson } from "#core/wire";
 import type { Context } from "#cli/shell";
 import { forEachAtOnce, type Remote, REQUESTS_AT_ONCE } from "./remote.ts";
-import { registerJob, writeItem, writeVariable } from "./write-item.ts";
+import { registerJob, type Registration, writeItem, writeVariable } from "./write-item.ts";
 
 const POLL_FIRST_MS = 100;
 const POLL_MS_MAX = 2000;
@@ -112,7 +112,7 @@ export class Mover {
     if (step.stopsSource === "after") await this.#stopSource(original);
   }
 
-  async #register(step: MoveStep<"job">, request: Parameters<typeof registerJob>[1]): Promise<number> {
+  async #register(step: MoveStep<"job">, request: Registration): Promise<number> {
     return writesTarget(step) ? registerJob(this.#move.target, request) : request.jobModifyIndex;
   }
 
@@ -123,7 +123,7 @@ export class Mover {
   }
 
   /** Moves a job that must never be active in both regions. Returns the index of the job in the target. */
-  async #handOver(step: MoveStep<"job">, original: Job, request: Parameters<typeof registerJob>[1]): Promise<number> {
+  async #handOver(step: MoveStep<"job">, original: Job, request: Registration): Promise<number> {
     const { target } = this.#move;
     const { namespace, id } = original;
     const path = handoverPath(original);
@@ -134,12 +134,21 @@ export class Mover {
     if (step.existing?.stop !== false && !isParent(original)) await this.#awaitRoom(request.job);
     await this.#refuseChanged(original);
     await writeVariable(target, { namespace, path, items: { job: id } });
-    if (!original.stop) await this.#stopSource(original);
-    const hint = "it is now stopped in the source, and running this command again starts it in the target";
-    await this.#until("it has not ended in the source", hint, () => this.#remainsOf(original));
-    const index = await this.#register(step, { ...request, jobModifyIndex });
+    const index = await this.#switchOver(step, original, { ...request, jobModifyIndex });
     await target.write("variable.delete", { params: { path }, query: { namespace } });
     return index;
+  }
+
+  /** Stops a job in the source and starts it in the target. In between, it runs in neither region. */
+  async #switchOver(step: MoveStep<"job">, original: Job, request: Registration): Promise<number> {
+    const hint = "it may now be stopped in both regions, so run this command again soon";
+    try {
+      if (!original.stop) await this.#stopSource(original);
+      await this.#until("it has not ended in the source", hint, () => this.#remainsOf(original));
+      return await this.#register(step, request);
+    } catch (error) {
+      throw new FailureError({ ...failureOf(error), hint });
+    }
   }
 
   #awaitRoom(job: Job): Promise<void> {
@@ -214,15 +223,14 @@ export class Mover {
     });
   }
 
-  /** Polls `obstacle` until it returns undefined. */
+  /** Polls `obstacle` until it returns undefined. After Ctrl-C, its next read throws. */
   async #until(problem: string, hint: string, obstacle: () => Promise<string | undefined>): Promise<void> {
-    const { nowMs, sleep, signal } = this.#context;
+    const { nowMs, sleep } = this.#context;
     const { timeoutMs } = this.#move;
     const endMs = nowMs() + timeoutMs;
     for (let delayMs = POLL_FIRST_MS; ; delayMs = Math.min(delayMs * 1.5, POLL_MS_MAX)) {
       const reason = await obstacle();
       if (reason === undefined) return;
-      if (signal.aborted) orThrow(err("cancelled", `interrupted while ${problem}`, { hint }));
       if (nowMs() >= endMs)
         orThrow(err("timeout", `${problem} after ${formatDuration(timeoutMs * 1e6)}: ${reason}`, { hint }));
       await sleep(delayMs);

@@ -65,11 +65,14 @@ export async function writeVariable(
   orThrow(isConflict ? err("conflict", "it has changed in the target since the plan was made") : answer);
 }
 
+export interface Registration {
+  readonly job: Job;
+  readonly submission: JobSubmission | null;
+  readonly jobModifyIndex: number;
+}
+
 /** Registers a job, unless the target's job no longer has `jobModifyIndex`. Returns its new index. */
-export async function registerJob(
-  target: Remote,
-  request: { readonly job: Job; readonly submission: JobSubmission | null; readonly jobModifyIndex: number },
-): Promise<number> {
+export async function registerJob(target: Remote, request: Registration): Promise<number> {
   const body = encodeJson(JobRegisterRequest, empty(JobRegisterRequest, { ...request, enforceIndex: true }));
   const answer = await target.write("jobs.register", { query: { namespace: request.job.namespace }, body });
   return orThrow(target.api.objectOf(answer, JobRegisterResponse)).jobModifyIndex;

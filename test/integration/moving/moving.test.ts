@@ -237,7 +237,10 @@ describe.skipIf(!hasGo())("a move between two clusters", () => {
     await old.call("/v1/job/web-1?namespace=shop&purge=true", undefined, "DELETE");
     const options = ["-y", "-stop-source", "-parallel", "4", "-overwrite", "variable:*"];
     gate.intercept = (request, body) => request.startsWith("PUT /v1/jobs") && body.includes('"ID":"database"');
-    expect(await move("-to", ...options, "-only", "job:shop/database")).toMatchObject({ code: 1 });
+    expect(await move("-to", ...options, "-only", "job:shop/database")).toMatchObject({
+      code: 1,
+      out: expect.stringContaining("may now be stopped in both regions"),
+    });
     for (const cluster of [old, fresh]) expect(await jobIds(cluster, ({ Stop }) => Stop)).toContain("database");
     gate.intercept = () => false;
     expect(await move("-to", ...options)).toMatchObject({ code: 0 });
