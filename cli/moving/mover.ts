@@ -145,6 +145,8 @@ export class Mover {
     try {
       if (!original.stop) await this.#stopSource(original);
       await this.#until("it has not ended in the source", hint, () => this.#remainsOf(original));
+      if ((await this.#move.source.read("job.read", Job, about(original)))?.stop === false)
+        orThrow(err("conflict", "somebody has started it again in the source, so it was not started in the target"));
       return await this.#register(step, request);
     } catch (error) {
       throw new FailureError({ ...failureOf(error), hint });

@@ -8,6 +8,7 @@ import { Cluster, Gate } from "./two-clusters.ts";
 const PASSWORD = "sesame-4711";
 const SLEEP = "exec sleep 600";
 const Update = { MinHealthyTime: 100e6 };
+const leapDay = { Periodic: { Specs: ["0 0 29 2 *"], SpecType: "cron" } };
 const capability = { AccessMode: "single-node-writer", AttachmentMode: "file-system" };
 const [old, fresh, gate] = [new Cluster(), new Cluster(), new Gate()];
 let folder: string;
@@ -110,8 +111,7 @@ async function fillJobs(): Promise<void> {
   await register(old, "scaled", SLEEP, { count: 0, group: { Scaling: { Min: 0, Max: 3 } } });
   await register(old, "logs", SLEEP, { type: "system", group: { Update } });
   await register(old, "retired", SLEEP, { count: 0 }, { Stop: true });
-  for (const id of ["nightly", "weekly"])
-    await register(old, id, "true", { type: "batch" }, { Periodic: { Specs: ["0 0 29 2 *"], SpecType: "cron" } });
+  for (const id of ["nightly", "weekly"]) await register(old, id, "true", { type: "batch" }, leapDay);
   await register(old, "mail", "true", { type: "batch" }, { ParameterizedJob: {} });
   await old.call("/v1/job/mail/dispatch?namespace=shop", {});
   await register(old, "once", "true", { type: "batch" });
@@ -211,6 +211,18 @@ describe.skipIf(!hasGo())("a move between two clusters", () => {
     await fresh.call(path, { Eligibility: "eligible" });
     expect(out).toContain("the target has no room for it");
     expect(await jobIds(old, ({ Stop }) => Stop)).toEqual(["retired"]);
+  });
+
+  test("does not start a job that somebody has started again in the source", async () => {
+    gate.intercept = async (request) => {
+      if (request.startsWith("GET /v1/job/nightly/allocations"))
+        await register(old, "nightly", "true", { type: "batch" }, leapDay);
+      return false;
+    };
+    const { out } = await move("-from", "-y", "-stop-source", "-only", "job:shop/nightly");
+    gate.intercept = () => false;
+    expect(out).toContain("started it again in the source");
+    expect(await jobIds(fresh, ({ Stop }) => Stop)).toContain("nightly");
   });
 
   test("hands the jobs over", async () => {
