@@ -1,4 +1,4 @@
-import { hasWork, type Inventory, type MoveStep } from "#core/moving";
+import { abandonedHandovers, hasWork, type Inventory, type MoveStep } from "#core/moving";
 import { columns } from "#cli/render";
 
 const actions = ["create", "replace", "start", "equal", "skip", "conflict", "blocked"] as const;
@@ -39,6 +39,10 @@ function remarks(source: Inventory, target: Inventory): string[] {
     ...gaps("source", source),
     ...gaps("target", target),
     ...[...source.unreadable].map((key) => `The token may not read ${key} in the source, so it is not moved.`),
+    ...abandonedHandovers(source, target).map(
+      (key) =>
+        `A handover was interrupted, and the source no longer has the job. In the target, start or submit the job that ${key} names, and delete that variable.`,
+    ),
     source.access !== "disabled" &&
       target.access === "disabled" &&
       "The target has no access control, so anybody can read the variables there.",

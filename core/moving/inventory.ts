@@ -63,8 +63,19 @@ export const HANDOVER_FOLDER = "drover-import/";
  * next run could not tell an interrupted handover from a job that somebody has stopped. It contains a checksum, because
  * a path allows fewer characters than the id of a job.
  */
-export function handoverPath({ id }: Job): string {
+export function handoverPath({ id }: Pick<Job, "id">): string {
   return HANDOVER_FOLDER + crc32c(utf8Encode(id)).toString(16);
+}
+
+/** Returns the keys of the variables that record a handover of a job which the source no longer has. */
+export function abandonedHandovers(source: Inventory, target: Inventory): string[] {
+  const marker = new RegExp(`^variable:[^/]*/${HANDOVER_FOLDER}`);
+  const abandoned = new Set([...target.keys].filter((key) => marker.test(key)));
+  for (const key of source.keys) {
+    const [, namespace = "", id = ""] = /^job:([^/]*)\/(.*)$/s.exec(key) ?? [];
+    abandoned.delete(itemKey("variable", namespace, handoverPath({ id })));
+  }
+  return [...abandoned];
 }
 
 export function itemsOfKind<K extends ItemKind>({ items }: Inventory, kind: K): Item<K>[] {

@@ -5,6 +5,14 @@
 export { arrivalOf, isAlive } from "./arrival.ts";
 export { droppedFields } from "./compare.ts";
 export { exclusiveVolumesOf, isVolumeOf, waitsForChildren } from "./exclusive.ts";
-export { handoverPath, type Inventory, type Item, type ItemKind, type ItemValues, itemKey } from "./inventory.ts";
+export {
+  abandonedHandovers,
+  handoverPath,
+  type Inventory,
+  type Item,
+  type ItemKind,
+  type ItemValues,
+  itemKey,
+} from "./inventory.ts";
 export { planMove, stagesOf } from "./plan.ts";
 export { hasWork, type MoveOptions, type MoveStep, selects, writesTarget } from "./step.ts";

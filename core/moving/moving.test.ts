@@ -13,8 +13,17 @@ import {
 } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeJson } from "#core/wire";
-import { sampleGroup, sampleJob, sampleTask } from "#test/models";
-import { arrivalOf, droppedFields, type Inventory, type Item, type MoveOptions, planMove } from "./mod.ts";
+import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import {
+  abandonedHandovers,
+  arrivalOf,
+  droppedFields,
+  handoverPath,
+  type Inventory,
+  type Item,
+  type MoveOptions,
+  planMove,
+} from "./mod.ts";
 
 function inventory(items: readonly Item[], known: Partial<Inventory> = {}): Inventory {
   return {
@@ -125,6 +134,13 @@ test("keeps a volume for one user out of two regions", () => {
     /^blocked \| It needs csi-volume/,
   );
   expect(plan(user("", "host"))).toMatch(/^blocked \| No node of the target has the host volume/);
+});
+
+test("finds an interrupted handover whose job the source has removed", () => {
+  const marker = `variable:default/${handoverPath({ id: "web" })}`;
+  const target = inventory([], { keys: new Set([marker, "variable:default/other"]) });
+  expect(abandonedHandovers(inventory([job()]), target)).toEqual([]);
+  expect(abandonedHandovers(inventory([]), target)).toEqual([marker]);
 });
 
 test("reports the fields of a newer version that are set", () => {
