@@ -17,11 +17,21 @@ import { hasWork, matchesAny, type MoveOptions, type MoveStep, selects, withheld
 
 const SHOWN_FIELDS_MAX = 5;
 /** An object needs only objects of earlier stages. A CSI volume can be registered only while its plugin runs. */
-const stages = ["pool", "namespace", "policy", "role", "variable", "host-volume", "plugin", "csi-volume", "job"];
+const stages = [
+  "pool",
+  "namespace",
+  "policy",
+  "role",
+  "variable",
+  "host-volume",
+  "plugin",
+  "csi-volume",
+  "job",
+] as const;
 
 /** Groups steps by stage, in the order in which they must be applied. */
 export function stagesOf(steps: readonly MoveStep[]): MoveStep[][] {
-  const stageOf = ({ item }: MoveStep): string =>
+  const stageOf = ({ item }: MoveStep): (typeof stages)[number] =>
     item.kind === "job" && pluginIdsOf(item.value).length > 0 ? "plugin" : item.kind;
   return stages.map((stage) => steps.filter((step) => stageOf(step) === stage));
 }
