@@ -13,7 +13,7 @@ import {
 } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeJson } from "#core/wire";
-import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import {
   abandonedHandovers,
   arrivalOf,
