@@ -149,7 +149,9 @@ export class Mover {
         orThrow(err("conflict", "somebody has started it again in the source, so it was not started in the target"));
       return await this.#register(step, request);
     } catch (error) {
-      throw new FailureError({ ...failureOf(error), hint });
+      const reason = failureOf(error);
+      // A conflict means that somebody else has taken charge of the job in the source.
+      throw reason.code === "conflict" ? error : new FailureError({ ...reason, hint });
     }
   }
 

@@ -221,7 +221,7 @@ describe.skipIf(!hasGo())("a move between two clusters", () => {
     };
     const { out } = await move("-from", "-y", "-stop-source", "-only", "job:shop/nightly");
     gate.intercept = () => false;
-    expect(out).toContain("started it again in the source");
+    expect(out).toContain("started it again in the source, so it was not started in the target\n");
     expect(await jobIds(fresh, ({ Stop }) => Stop)).toContain("nightly");
   });
 
