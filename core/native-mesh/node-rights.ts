@@ -5,8 +5,11 @@ import { servedServices } from "./catalogue.ts";
 import { Entries } from "./entries.ts";
 import type { SubjectName } from "./subjects.ts";
 
-/** The topics that belong to no namespace, and that every proxy may need. */
-const COMMON_TOPICS: readonly MeshTopic[] = ["roots", "regions", "gateways"];
+/**
+ * The topics that belong to no namespace, and that every proxy may need. A node learns the ID of a deployment, which
+ * names a split, from the instances that its proxies call. Those may be in Consul.
+ */
+const COMMON_TOPICS: readonly MeshTopic[] = ["roots", "regions", "gateways", "split"];
 /** The topics that a caller needs about a service of another namespace. */
 const CALLER_TOPICS: readonly MeshTopic[] = ["chain", "proxies", "endpoints", "health"];
 
@@ -30,10 +33,10 @@ export class NodeRights {
   }
 
   mayRead({ topic, namespace, region }: SubjectName): boolean {
-    // A node learns the ID of a deployment from the instances that its proxies call, which may be in Consul.
-    if (topic === "split") return true;
-    if (topic === "exported-services" || topic === "exported-subsets") return this.#hasMeshGateway;
-    if (COMMON_TOPICS.includes(topic) || this.#services.has(namespace)) return true;
+    // A subject uses up the time of the namespace that it names, so these topics must not name one.
+    if (COMMON_TOPICS.includes(topic)) return namespace === "";
+    if (topic === "exported-services" || topic === "exported-subsets") return namespace === "" && this.#hasMeshGateway;
+    if (this.#services.has(namespace)) return true;
     if (topic === "endpoints" && !region && this.#hasMeshGateway) return true;
     return CALLER_TOPICS.includes(topic) && this.#called.has(namespace);
   }

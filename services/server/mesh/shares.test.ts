@@ -65,6 +65,17 @@ test("costly subjects use up only the time of their own namespace, and arrive la
   expect(greedy).toHaveLength(1);
 });
 
+test.each(["roots", "split"] as const)("a node cannot use up the time of a namespace with the topic %s", (topic) => {
+  using region = twoTeams();
+  const [wanted] = subsets("modest", 1) as [MeshSubject];
+  // Each subject that is computed takes 10 ms.
+  let nowMs = 0;
+  vi.spyOn(region.time, "monotonicMs").mockImplementation(() => (nowMs += 10));
+  const flood = Array.from({ length: 10 }, (_, at) => ({ ...wanted, topic, name: `invented-${at}` }));
+  region.mesh.subjects.newsFor(sampleNode(2).id, flood);
+  expect(positionsIn(region, [wanted])).toEqual([0]);
+});
+
 test("large subjects do not push those of another namespace out of an answer", () => {
   using region = twoTeams({ note: "x".repeat(30_000) });
   const positions = positionsIn(region, [...subsets("greedy", 1000), ...subsets("modest", 3)]);
