@@ -16,7 +16,7 @@ import { type ExchangePorts, followMessage, WAIT_MS } from "./ports.ts";
 /** The maximum number of subjects that are copied from one region, in total and for one namespace. */
 const SUBJECTS_MAX = 4_096;
 const NAMESPACE_SUBJECTS_MAX = 1_024;
-/** A copy is removed if no node has asked for it for this long. Nodes ask at least once a minute. */
+/** A copy is removed if no node has asked for it for this long. Nodes list all their subjects every few minutes. */
 const UNUSED_MS = 600_000;
 /** Proxies wait for the first copy of a subject, so the region has only this time to send it. */
 const FIRST_ANSWER_MS = 2_000;
@@ -43,6 +43,8 @@ export class Link {
   readonly #region: string;
   readonly #ports: ExchangePorts;
   readonly #wanted = new Map<string, { readonly subject: MeshSubject; readonly askedAtMs: number }>();
+  /** The number of wanted subjects in each namespace. */
+  readonly #counts = new Map<string, number>();
   #state: "idle" | "busy" | "busy and woken" | "stopped" = "idle";
   #blocking: AbortController | undefined;
   #timer: TimerHandle | undefined;
@@ -79,13 +81,20 @@ export class Link {
 
   /** There is always room for the roots and the gateways, which belong to no namespace, because all calls need them. */
   #isFull(namespace: string): boolean {
-    if (this.#wanted.size < NAMESPACE_SUBJECTS_MAX || namespace === "") return false;
-    const own = [...this.#wanted.values()].filter(({ subject }) => subject.namespace === namespace);
-    return this.#wanted.size >= SUBJECTS_MAX || own.length >= NAMESPACE_SUBJECTS_MAX;
+    if (namespace === "") return false;
+    return this.#wanted.size >= SUBJECTS_MAX || (this.#counts.get(namespace) ?? 0) >= NAMESPACE_SUBJECTS_MAX;
   }
 
   #want(subject: MeshSubject): void {
-    this.#wanted.set(meshCopyKey(subject), { subject, askedAtMs: this.#ports.clock.monotonicMs() });
+    const key = meshCopyKey(subject);
+    if (!this.#wanted.has(key)) this.#count(subject.namespace, 1);
+    this.#wanted.set(key, { subject, askedAtMs: this.#ports.clock.monotonicMs() });
+  }
+
+  #count(namespace: string, change: 1 | -1): void {
+    const count = (this.#counts.get(namespace) ?? 0) + change;
+    if (count === 0) this.#counts.delete(namespace);
+    else this.#counts.set(namespace, count);
   }
 
   #wantRoots(): void {
@@ -129,7 +138,10 @@ export class Link {
     if (authority.row) this.#wantRoots();
     const oldestMs = regions.names().includes(this.#region) ? clock.monotonicMs() - UNUSED_MS : Infinity;
     const unused = [...this.#wanted.values()].filter(({ askedAtMs }) => askedAtMs < oldestMs);
-    for (const { subject } of unused) this.#wanted.delete(meshCopyKey(subject));
+    for (const { subject } of unused) {
+      this.#wanted.delete(meshCopyKey(subject));
+      this.#count(subject.namespace, -1);
+    }
     const stored = unused.flatMap(({ subject }) => copies.get(subject) ?? []);
     return this.#write(stored, (part) => ({ put: null, remove: part.map(({ subject }) => subject) }));
   }

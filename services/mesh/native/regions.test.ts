@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { orThrow, Prng } from "#core/base";
 import { persist, restore } from "#core/fsm";
 import type { ProxyDefinition, UpstreamOption } from "#core/mesh";
@@ -209,6 +209,20 @@ test("the number of copies is limited for each namespace", () => {
     both.eu.exchange?.follow(empty(MeshSubject, { topic: "health", region: "us", namespace, name })).ok;
   const accepted = Array.from({ length: 1100 }, (_, at) => follow("greedy", `s${at}`)).filter(Boolean);
   expect([accepted.length, follow("greedy", "s0"), follow("modest", "api")]).toEqual([1024, true, true]);
+});
+
+test("a refused copy costs no look at the others, and gets room when they expire", async () => {
+  using both = new TwoRegions();
+  const named = (name: string) => empty(MeshSubject, { topic: "health", region: "us", namespace: "greedy", name });
+  const follow = (subject: MeshSubject) => both.eu.exchange?.follow(subject).ok;
+  const first = named("first");
+  follow(first);
+  for (let at = 1; at < 1024; at++) follow(named(`s${at}`));
+  const looks = vi.spyOn(first, "namespace", "get");
+  expect([follow(named("late")), looks.mock.calls.length]).toEqual([false, 0]);
+  both.time.freeze(11 * 60_000);
+  await both.pass(1000);
+  expect(follow(named("late"))).toBe(true);
 });
 
 test("the roots and gateways of a region are copied only once, and the limit on copies does not block them", () => {
