@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { orThrow } from "#core/base";
 import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, type MeshSubject, MeshWatch } from "#core/model";
 import { empty } from "#core/schema";
@@ -52,6 +52,23 @@ test("a session that grows beyond its limit ends, and leaves no waiters behind",
   expect([answers[0]?.Session, answers.at(-1)]).toEqual([session, []]);
   // The cache of subjects still waits for a change of `web`.
   expect(region.watches.size).toBe(1);
+});
+
+test("a chain with many routes is followed, but its keys are not kept for each time that a node lists it", async () => {
+  using region = new NativeRegion();
+  region.run("web", { name: "web" });
+  const Routes = Array.from({ length: 50 }, (_, at) => ({ Destination: { Service: `s${at}` } }));
+  await region.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+  await region.write({ Kind: "service-router", Name: "web", Routes });
+  const chain: MeshSubject = { ...web, topic: "chain" };
+  const { Version: version } = ask(region, { subjects: [chain], sequence: 1 }).News![0]!;
+  const subjects = Array.from({ length: 100 }, () => ({ ...chain, version }));
+  const find = orThrow(region.mesh.sessions.ask(NODE, empty(MeshWatch, { subjects, sequence: 1 })));
+  const woken = vi.fn<() => void>();
+  region.watches.park(find().watch, woken);
+  expect(region.watches.size).toBeLessThan(10);
+  await region.write({ Kind: "service-resolver", Name: "s49", ConnectTimeout: "1s" });
+  expect([woken.mock.calls.length, find().isNew]).toEqual([1, true]);
 });
 
 test("a node for whose session the server has no room is served without one", () => {

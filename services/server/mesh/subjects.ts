@@ -13,6 +13,11 @@ const OVERHEAD = 1024;
 const ANSWER_LENGTH = 4 * 1024 * 1024;
 /** A longer subject is refused, because the node would refuse the whole answer, with the news for other namespaces. */
 const SUBJECT_LENGTH_MAX = 16 * 1024 * 1024;
+/**
+ * A session waits for at most this many keys for one subject, because its size limit does not count them. A subject
+ * with more keys, such as a chain with many routes, is compared with each request instead.
+ */
+const RESTING_KEYS_MAX = 32;
 const TOO_LONG = `a service has more than ${SUBJECT_LENGTH_MAX} characters of instances or routes; shorten its tags and metadata`;
 
 interface Content {
@@ -83,7 +88,8 @@ export class Subjects {
 
   #compare(asked: readonly Asked[], contentOf: (subject: MeshSubject) => Content | undefined): News {
     const items: Item[] = [];
-    const watch = new Set<WatchKey>();
+    // A node may list one subject thousands of times, and its keys must then be copied only once.
+    const watches = new Set<readonly WatchKey[]>();
     // The first subject varies, so that a namespace that is short of time does not always miss the same ones.
     const first = this.#ports.random.below(asked.length || 1);
     for (let step = 0; step < asked.length; step++) {
@@ -91,11 +97,10 @@ export class Subjects {
       const { namespace } = subject;
       const content = contentOf(subject);
       if (content && content.version !== subject.version) items.push({ position, namespace, content });
-      // A refusal has no keys, so it is checked again with each request.
-      if (rest && content?.version === subject.version && content.watch.length > 0) rest(content.watch);
-      else for (const key of content?.watch ?? [timeKey(namespace)]) watch.add(key);
+      if (rest && content?.version === subject.version && mayRest(content)) rest(content.watch);
+      else watches.add(content?.watch ?? [timeKey(namespace)]);
     }
-    return { items: fitting(items).map(textOf), watch: [...watch] };
+    return { items: fitting(items).map(textOf), watch: [...new Set([...watches].flat())] };
   }
 
   /** Returns the copy of another region's subject. Until the first copy arrives, the subject counts as unchanged. */
@@ -145,6 +150,11 @@ export class Subjects {
 
 function numbered(subjects: readonly MeshSubject[]): Asked[] {
   return subjects.map((subject, position) => ({ position, subject }));
+}
+
+/** A refusal has no keys, so it is checked again with each request. */
+function mayRest({ watch }: Content): boolean {
+  return watch.length > 0 && watch.length <= RESTING_KEYS_MAX;
 }
 
 /** The key on which requests wait until a namespace has time again. */
