@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkout, type CommandResult, component, drover, freePorts, killStrays } from "#test/support";
 
 const ansible = component("ansible-playbook");
-/** Ansible needs more than a minute of processor time to update three servers, so that test runs only on request. */
 const isRolling = process.env["DROVER_ANSIBLE_ROLLING"] === "1";
+const ONLY_ON_REQUEST = "updating three servers takes over a minute of processor time: set DROVER_ANSIBLE_ROLLING=1";
 const SERVERS = isRolling ? ["server-1", "server-2", "server-3"] : ["server-1"];
 const token = randomUUID();
 const gossipKey = randomBytes(32).toString("base64");
@@ -114,9 +114,8 @@ describe.skipIf(!ansible)("the Ansible playbook", () => {
     expect([code, starts]).toEqual([2, []]);
   });
 
-  if (!isRolling) return;
-
-  it("restarts nothing while a server is unhealthy", async () => {
+  it("restarts nothing while a server is unhealthy", async ({ skip }) => {
+    skip(!isRolling, ONLY_ON_REQUEST);
     const pid = Number(readFileSync(join(folder, "server-3/pid"), "utf8"));
     process.kill(pid, "SIGSTOP");
     const { code, out, starts } = await play({ ...change, drover_health_retries: 1 }).finally(() =>
@@ -126,7 +125,8 @@ describe.skipIf(!ansible)("the Ansible playbook", () => {
     expect([code, starts]).toEqual([2, []]);
   });
 
-  it("restarts the servers in turn after a change, and then the clients", async () => {
+  it("restarts the servers in turn after a change, and then the clients", async ({ skip }) => {
+    skip(!isRolling, ONLY_ON_REQUEST);
     const { code, out, starts } = await play(change);
     expect(code, out).toBe(0);
     expect(starts).toEqual([...SERVERS.map((name) => `${name} drover-server`), "client-1 drover-client"]);
@@ -134,7 +134,8 @@ describe.skipIf(!ansible)("the Ansible playbook", () => {
     expect(steps).toBe(`${"Ask autopilot, Restart the agent, Ask autopilot, ".repeat(3)}Restart the agent`);
   });
 
-  it("changes nothing when it runs again", async () => {
+  it("changes nothing when it runs again", async ({ skip }) => {
+    skip(!isRolling, ONLY_ON_REQUEST);
     const { code, out, starts } = await play(change, "--limit", "server-2");
     expect([code, starts]).toEqual([0, []]);
     expect(out).toContain("changed=0");
