@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { randomInt } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
@@ -93,7 +93,7 @@ describe.skipIf(!terraform)("examples/laptop", () => {
     expect(await root.run("plan", "-detailed-exitcode")).toContain("No changes.");
   });
 
-  it("can be bootstrapped again only with its own token, and a generated token is never printed", async () => {
+  it("can be bootstrapped again only with its own token, and prints no token", async () => {
     const bootstrap = await workspace.init("modules/bootstrap");
     const authority = await shell('cat "$DROVER_CACERT"');
     const api = {
@@ -101,16 +101,13 @@ describe.skipIf(!terraform)("examples/laptop", () => {
       ca_cert_pem: authority,
       tls_server_name: "server.eu.drover",
     };
-    bootstrap.variables({ api });
+    const otherToken = randomUUID();
+    bootstrap.variables({ api, token: otherToken });
     const refusal = await bootstrap.run("apply", "-auto-approve").catch(String);
     expect(refusal.replace(/\s+/g, " ")).toContain("set up with another token");
-    const generated = /"value": "([-\da-f]{36})"/.exec(
-      readFileSync(join(bootstrap.path, "terraform.tfstate"), "utf8"),
-    )?.[1];
     bootstrap.variables({ api, token: root.outputs()["token"]?.value });
     const out = (await bootstrap.run("apply", "-auto-approve")) + (await bootstrap.run("plan", "-destroy"));
-    expect(generated).toHaveLength(36);
-    expect(refusal + out).not.toContain(generated);
+    expect(refusal + out).not.toContain(otherToken);
   });
 
   it("adds servers, and drains a client before it removes it", async () => {

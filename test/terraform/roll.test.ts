@@ -91,6 +91,13 @@ describe.skipIf(!terraform)("real agents with the configuration, the guards and 
     expect(pidOf("eu-server-1")).toBe(before);
   });
 
+  it("keeps the management token when the guards refuse a destroy", async () => {
+    const destroy = run(String(terraform), ["destroy", "-auto-approve"], { DROVER_TOKEN: "" });
+    await expect(destroy).rejects.toThrow(/Set\s+DROVER_TOKEN/);
+    const token = root.state().resources.find(({ name }) => name === "token");
+    expect(token?.values.hex).toBe(root.environment["DROVER_TOKEN"]?.replaceAll("-", ""));
+  });
+
   it("drains a client before it removes it", async () => {
     expect(await allocations()).toEqual(["eu-default-1 running", "eu-default-2 running"]);
     root.variables({ ...variables, client_count: 1, server_config: `${SERVER_CONFIG}\nlog_level = "warn"` });

@@ -28,13 +28,10 @@ export function leaks(state: State, printed: string): string[] {
 }
 
 function generatedSecrets({ resources }: State): string[] {
-  return resources.flatMap(({ type, name, values }) => {
-    if (type === "random_bytes") return textsIn([values.base64, values.hex]);
-    // This is where modules/bootstrap keeps the management token.
-    if (type === "terraform_data" && name === "secret")
-      return textsIn((values.triggers_replace as { value: string }).value);
-    return [];
-  });
+  const generated = resources.filter(({ type }) => type === "random_bytes");
+  const texts = generated.flatMap(({ values }) => textsIn([values.base64, values.hex]));
+  // modules/trust writes the management token as a UUID.
+  return texts.flatMap((text) => [text, text.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5")]);
 }
 
 /** Returns a text, and everything that base64 and gzip hide in it at any depth. */

@@ -44,7 +44,8 @@ module "eu" {
 module "bootstrap" {
   source = "../../modules/bootstrap"
 
-  api = module.eu.api
+  api   = module.eu.api
+  token = module.trust.token
 }
 
 output "address" {

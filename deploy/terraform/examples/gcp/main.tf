@@ -46,7 +46,8 @@ module "us" {
 module "bootstrap" {
   source = "../../modules/bootstrap"
 
-  api = module.us.api
+  api   = module.us.api
+  token = module.trust.token
 }
 
 output "address" {

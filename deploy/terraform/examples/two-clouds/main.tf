@@ -77,6 +77,7 @@ module "bootstrap" {
   source = "../../modules/bootstrap"
 
   api           = module.eu.api
+  token         = module.trust.token
   other_regions = [module.us.peer.region]
 }
 

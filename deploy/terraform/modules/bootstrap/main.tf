@@ -16,13 +16,12 @@ variable "other_regions" {
 }
 
 variable "token" {
-  description = "The secret of the management token. By default, the module generates one and keeps it in the state."
+  description = "The secret of the management token. modules/trust generates one."
   type        = string
-  default     = null
   sensitive   = true
 
   validation {
-    condition     = var.token == null || can(regex("^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$", var.token))
+    condition     = can(regex("^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$", var.token))
     error_message = "The token must be a random UUID in lowercase."
   }
 }
@@ -33,22 +32,8 @@ variable "timeout_seconds" {
   default     = 600
 }
 
-# The secret has its own resource, so that it survives a bootstrap whose answer is lost. It is not the `input`, because
-# Terraform would copy that to `output` and show it in plans.
-resource "terraform_data" "secret" {
-  triggers_replace = sensitive(uuid())
-
-  lifecycle {
-    ignore_changes = [triggers_replace]
-  }
-}
-
-locals {
-  token = sensitive(coalesce(var.token, terraform_data.secret.triggers_replace))
-}
-
 resource "terraform_data" "bootstrap" {
-  triggers_replace = [var.api, var.other_regions, sha256(local.token)]
+  triggers_replace = [var.api, var.other_regions, sha256(var.token)]
 
   provisioner "local-exec" {
     interpreter = ["sh"]
@@ -60,14 +45,14 @@ resource "terraform_data" "bootstrap" {
       TLS_SERVER_NAME = var.api.tls_server_name
       OTHER_REGIONS   = join(" ", var.other_regions)
       TIMEOUT_SECONDS = var.timeout_seconds
-      TOKEN           = local.token
+      TOKEN           = var.token
     }
   }
 }
 
 output "token" {
   description = "The secret of the management token. Whatever uses this output waits until the token works."
-  value       = local.token
+  value       = var.token
   sensitive   = true
   depends_on  = [terraform_data.bootstrap]
 }

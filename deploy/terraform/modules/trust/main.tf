@@ -22,6 +22,16 @@ resource "random_bytes" "gossip_key" {
   length = 32
 }
 
+resource "random_bytes" "token" {
+  length = 16
+}
+
+output "token" {
+  description = "A secret for the input `token` of modules/bootstrap."
+  sensitive   = true
+  value       = join("-", regex("(.{8})(.{4})(.{4})(.{4})(.{12})", random_bytes.token.hex))
+}
+
 output "trust" {
   description = "The certificate authority and the gossip key. Give this value to every region."
   sensitive   = true
@@ -30,4 +40,7 @@ output "trust" {
     ca_key_pem  = tls_private_key.authority.private_key_pem
     gossip_key  = random_bytes.gossip_key.base64
   }
+
+  # Terraform then destroys the token after the machines, so it survives a destroy that the guards refuse.
+  depends_on = [random_bytes.token]
 }

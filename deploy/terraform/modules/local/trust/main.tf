@@ -1,5 +1,5 @@
-# Creates what modules/trust creates, and a management token, but without the providers tls and random. The secrets are
-# files, because the built-in provider cannot store the output of a command.
+# Creates what modules/trust creates, but without the providers tls and random. The secrets are files,
+# because the built-in provider cannot store the output of a command.
 
 terraform {
   required_version = ">= 1.9"
