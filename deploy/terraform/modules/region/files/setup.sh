@@ -3,6 +3,7 @@
 set -euo pipefail
 export DEBIAN_FRONTEND=noninteractive
 unit="drover-$ROLE.service"
+state=/var/lib/drover-setup
 work=$(mktemp -d -p /run)
 download=$(mktemp -d -p /var/tmp)
 trap 'rm -rf "$work" "$download"' EXIT
@@ -29,7 +30,9 @@ install_drover() {
     echo "$PACKAGE_URL does not have the checksum $PACKAGE_SHA256. Correct the input \"package\" and replace this machine." >&2
     exit 1
   fi
-  apt_install "$download/drover.deb"
+  apt_install --allow-downgrades "$download/drover.deb"
+  # The package leaves an existing folder alone, and a mount point from `prepare` belongs to root.
+  install -d -o drover -g drover -m 0751 /var/lib/drover
 }
 
 secret() {
