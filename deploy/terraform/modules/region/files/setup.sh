@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs Drover if it is missing, fetches the secrets, and starts or reloads the agent. It is safe to run again.
+# Installs Drover once, fetches the secrets, and starts or reloads the agent. It is safe to run again.
 set -euo pipefail
 export DEBIAN_FRONTEND=noninteractive
 unit="drover-$ROLE.service"
@@ -55,7 +55,11 @@ fetch_secrets() {
 install_debian_packages curl
 /usr/local/lib/drover/prepare "$ROLE"
 install_debian_packages $DEBIAN_PACKAGES
-is_installed drover || install_drover
+# An image may contain another version of Drover, so only this marker shows that the wanted one is installed.
+if [[ ! -e $state/installed ]]; then
+  install_drover
+  touch "$state/installed"
+fi
 fetch_secrets
 
 # A client runs as root, and a task that runs as the user drover must not read its key.
