@@ -13,6 +13,8 @@ is_installed() {
 }
 
 apt_install() {
+  # After an interrupted installation, apt refuses to work until dpkg has completed it.
+  dpkg --configure --pending
   apt-get -o DPkg::Lock::Timeout=300 install -y --no-install-recommends "$@"
 }
 
@@ -64,17 +66,17 @@ fetch_secrets
 
 # A client runs as root, and a task that runs as the user drover must not read its key.
 if [[ $ROLE == server ]]; then access=(-m 0640 -g drover); else access=(-m 0600); fi
-has_changed=false
 for file in "$work"/files/*; do
   if cmp -s "$file" "/etc/drover/${file##*/}"; then continue; fi
+  touch "$state/needs-reload"
   install "${access[@]}" "$file" /etc/drover/
-  has_changed=true
 done
 
 # The agent is started only once, so that it stays off if an operator turns it off.
-if [[ ! -e /var/lib/drover-setup/started ]]; then
+if [[ ! -e $state/started ]]; then
   systemctl enable --now "$unit"
-  touch /var/lib/drover-setup/started
-elif $has_changed && systemctl is-active --quiet "$unit"; then
+  touch "$state/started"
+elif [[ -e $state/needs-reload ]] && systemctl is-active --quiet "$unit"; then
   systemctl reload "$unit"
 fi
+rm -f "$state/needs-reload"
