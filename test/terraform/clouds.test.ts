@@ -74,6 +74,12 @@ describe.skipIf(!terraform).each(examples)("examples/%s", (name) => {
     if (!isIP(host)) expect(userDataOf(server)).toContain(`http_api_allowed_hosts = ["${host}"]`);
   });
 
+  if (name === "aws") {
+    it("stays within the default quota of Elastic IPs", () => {
+      expect(example.state().resources.filter(({ type }) => type === "aws_eip")).toHaveLength(5);
+    });
+  }
+
   it("adds two servers and removes a client, without touching the other machines", async () => {
     const kept = machines().filter(({ key }) => !key.endsWith("-default-2"));
     example.edit("main.tf", /count = 3/, "count = 5");

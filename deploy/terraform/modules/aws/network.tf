@@ -4,6 +4,9 @@ locals {
   subnets = merge([for role, range in local.ranges : {
     for zone in range(3) : "${role}-${zone}" => { role = role, zone = zone, cidr = cidrsubnet(range, 2, zone) }
   }]...)
+
+  # Pools fill the zones in order. Gateways for empty zones would cost money, and use up the quota of Elastic IPs.
+  client_zone_count = length(distinct([for machine in local.machines : machine.zone if machine.role == "client"]))
 }
 
 resource "aws_vpc" "this" {
@@ -45,7 +48,7 @@ resource "aws_route_table_association" "public" {
 }
 
 resource "aws_eip" "nat" {
-  count = 3
+  count = local.client_zone_count
 
   domain = "vpc"
   tags   = { Name = "${local.prefix}-nat-${count.index}" }
@@ -53,7 +56,7 @@ resource "aws_eip" "nat" {
 
 # Each zone has its own gateway, so that the loss of a zone does not cut off the clients of the others.
 resource "aws_nat_gateway" "this" {
-  count = 3
+  count = local.client_zone_count
 
   allocation_id = aws_eip.nat[count.index].id
   subnet_id     = aws_route_table_association.public["balancer-${count.index}"].subnet_id
@@ -61,14 +64,14 @@ resource "aws_nat_gateway" "this" {
 }
 
 resource "aws_route_table" "client" {
-  count = 3
+  count = local.client_zone_count
 
   vpc_id = aws_vpc.this.id
   tags   = { Name = "${local.prefix}-client-${count.index}" }
 }
 
 resource "aws_route" "client" {
-  count = 3
+  count = local.client_zone_count
 
   route_table_id         = aws_route_table.client[count.index].id
   destination_cidr_block = "0.0.0.0/0"
@@ -76,7 +79,7 @@ resource "aws_route" "client" {
 }
 
 resource "aws_route_table_association" "client" {
-  count = 3
+  count = local.client_zone_count
 
   subnet_id      = aws_subnet.this["client-${count.index}"].id
   route_table_id = aws_route.client[count.index].route_table_id
