@@ -1,7 +1,8 @@
 resource "aws_secretsmanager_secret" "role" {
   for_each = local.roles
 
-  name = "${local.prefix}-${each.key}"
+  # AWS can mistake a hyphen and six characters at the end of a name for the suffix of an ARN.
+  name = "${local.prefix}/${each.key}"
   # Terraform's state has a copy, and a deleted secret would block its name for a new region.
   recovery_window_in_days = 0
 }

@@ -22,7 +22,7 @@ module "region" {
 
   cloud = {
     join                = ["provider=aws region=${data.aws_region.this.region} tag_key=drover tag_value=${local.prefix}-server"]
-    fetch_secrets       = "aws secretsmanager get-secret-value --region ${data.aws_region.this.region} --secret-id \"${local.prefix}-$1\" --query SecretString --output text\n"
+    fetch_secrets       = "aws secretsmanager get-secret-value --region ${data.aws_region.this.region} --secret-id \"${local.prefix}/$1\" --query SecretString --output text\n"
     packages            = ["awscli"]
     image               = var.image
     server_machine_type = "m6i.large"
