@@ -93,7 +93,15 @@ resource "azurerm_linux_virtual_machine" "machine" {
     ignore_changes = [size, custom_data, source_image_id, source_image_reference, admin_ssh_key, os_disk]
   }
 
-  depends_on = [azurerm_subnet_network_security_group_association.this, azurerm_subnet_nat_gateway_association.this, azurerm_nat_gateway_public_ip_association.this, azurerm_role_assignment.auto_join, azurerm_key_vault_secret.role]
+  depends_on = [
+    azurerm_subnet_network_security_group_association.this,
+    azurerm_subnet_nat_gateway_association.this,
+    azurerm_nat_gateway_public_ip_association.this,
+    azurerm_role_assignment.auto_join,
+    azurerm_key_vault_secret.role,
+    # Azure refuses to change an interface while its machine is being deleted.
+    azurerm_network_interface_backend_address_pool_association.machine,
+  ]
 }
 
 module "guard" {
@@ -105,5 +113,5 @@ module "guard" {
   }
 
   # A guard needs the API, and a failed guard must leave the region working.
-  depends_on = [azurerm_lb_rule.this, azurerm_network_interface_backend_address_pool_association.machine]
+  depends_on = [azurerm_lb_rule.this]
 }
