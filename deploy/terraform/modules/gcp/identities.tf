@@ -6,9 +6,10 @@ resource "google_service_account" "role" {
   display_name = "Drover ${each.key}s of the region ${var.region}"
 }
 
+# The id of a deleted role is blocked for weeks, so it contains a number that is new whenever the region is created.
 resource "google_project_iam_custom_role" "auto_join" {
   project     = var.project
-  role_id     = replace("${local.prefix}-auto-join", "-", "_")
+  role_id     = replace("${local.prefix}-auto-join-${google_service_account.role["server"].unique_id}", "-", "_")
   title       = "Drover auto-join"
   permissions = ["compute.instances.list"]
 }
