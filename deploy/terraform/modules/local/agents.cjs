@@ -135,7 +135,8 @@ class Region {
     if ((await eventually(async () => !isRunning(agent) || (await isReady()), WAIT_MS)) && isRunning(agent)) return;
     const lines = fs.readFileSync(logOf(agent), "utf8").split("\n").slice(-15).join("\n");
     throw new Error(
-      `${agent.name} did not become ready. Remove the cause and apply again. ${logOf(agent)} ends with:\n${lines}`,
+      `${agent.name} did not become ready. Remove the cause, or change first_port if a port is in use, and apply again. ` +
+        `${logOf(agent)} ends with:\n${lines}`,
     );
   }
 
