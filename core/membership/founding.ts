@@ -18,8 +18,11 @@ export interface Pledge {
 /** Returns the first configuration if this server should found a cluster now, or else the reason to wait. */
 export function chooseFounders(own: ServerReport, others: readonly ServerReport[]): Result<Configuration> {
   const expected = own.bootstrapExpect;
-  if (expected === 0 || others.some(({ clusterId }) => clusterId !== ""))
-    return err("unavailable", "this server waits until the leader of its region adds it");
+  const member = others.find(({ clusterId }) => clusterId !== "");
+  if (expected === 0 || member)
+    return own.backup === undefined
+      ? err("unavailable", "this server waits until the leader of its region adds it")
+      : err("conflict", restoredInVain(member));
   const candidates = [own, ...others].filter((each) => each.bootstrapExpect !== 0);
   const [mistake] = findMistakes(candidates);
   if (mistake) return err("conflict", mistake);
@@ -39,6 +42,13 @@ export function chooseFounders(own: ServerReport, others: readonly ServerReport[
     return err("unavailable", `this server has found ${candidates.length} of the ${expected} expected servers`);
   if (candidates.some(({ id }) => id < own.id)) return err("unavailable", "another server is founding the cluster");
   return ok(configurationOf(candidates.map(({ id, address }) => ({ id, address, suffrage: "voter" }))));
+}
+
+/** No leader adds a restored server, so one that cannot be a founder would wait forever. */
+function restoredInVain(member: ServerReport | undefined): string {
+  return member
+    ? `this server was restored from a backup, but ${member.name} already belongs to a cluster; stop that cluster if it is the old one, or else remove server/raft and server/snapshots from this server's data_dir to join it`
+    : "this server was restored from a backup, but founds no cluster because bootstrap_expect is 0; set it to the number of restored servers";
 }
 
 /**

@@ -59,6 +59,16 @@ test("restored servers found a cluster only with servers of the same backup, and
   expect(refuseServer(b, report("d", { clusterId: "x" }), [1])).toMatch("restored from a backup");
 });
 
+test("a restored server that cannot be a founder says what to do instead of waiting for a leader", () => {
+  const restored = report("a", { backup: "x/5" });
+  expect(chooseFounders(restored, [report("b", { clusterId: "x" })])).toMatchObject({
+    failure: { message: expect.stringMatching("b already belongs to a cluster") },
+  });
+  expect(chooseFounders({ ...restored, bootstrapExpect: 0 }, [])).toMatchObject({
+    failure: { message: expect.stringMatching("bootstrap_expect is 0") },
+  });
+});
+
 test("a pledge stays open until its cluster is founded or its coordinator reports that it has given up", () => {
   const pledge = { clusterId: "x", coordinator: "a", founders: { members: [] } };
   expect(judgePledge(pledge, [report("b")])).toBe("open");
