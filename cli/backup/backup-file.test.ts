@@ -1,13 +1,15 @@
 import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
 import { persistForBackup } from "#core/fsm";
 import { Store } from "#core/store";
 import { ScratchFile, writeArchive } from "#server/backup";
-import { readBackup, writeBackup } from "./backup-file.ts";
+import { checkBackupTarget, readBackup, writeBackup } from "./backup-file.ts";
 
 const PASSPHRASE = "correct horse battery staple";
 /** The size of an encrypted chunk in the format of age. */
@@ -40,6 +42,17 @@ beforeAll(async () => {
 test("a backup returns what was put into it, and shows none of it", async () => {
   expect(orThrow(await read(file))).toMatchObject({ ...extras, snapshot: { meta: { Region: "eu" } } });
   expect(file.includes("wrapping-secret")).toBe(false);
+});
+
+test("a backup may replace an earlier backup, but no other file", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-backup-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, "earlier"), file);
+  writeFileSync(join(folder, "ca-key.pem"), "the key of the authority");
+  const checks = await Promise.all(
+    ["new", "earlier", "ca-key.pem", "."].map((name) => checkBackupTarget(join(folder, name))),
+  );
+  expect(checks.map(({ ok }) => ok)).toEqual([true, true, false, false]);
 });
 
 test("a wrong passphrase is named as such", async () => {

@@ -1,4 +1,5 @@
 /** A backup is a tar archive that is encrypted with a passphrase in the format of age (https://age-encryption.org/v1). */
+import { createReadStream, statSync } from "node:fs";
 import { basename } from "node:path";
 import { ReadableStream } from "node:stream/web";
 import { text } from "node:stream/consumers";
@@ -13,6 +14,7 @@ const [KEYS, SNAPSHOT, TLS_FOLDER] = ["keys.json", "state.snap", "tls/"];
 export const SMALL_FILE_BYTES_MAX = 1024 * 1024;
 /** The recommended cost of scrypt, as a power of two. Deriving the key takes 256 MiB of memory. */
 const WORK_FACTOR = 18;
+const AGE_HEADER = "age-encryption.org/v1\n";
 const OTHER_FILE_HINT = "use an intact file from `drover operator backup`";
 
 interface BackupExtras {
@@ -23,6 +25,15 @@ interface BackupExtras {
 
 export interface Backup extends BackupExtras {
   readonly snapshot: ArchiveContent;
+}
+
+/** A backup may replace an earlier one or an empty file, but not a key that a mistyped command names as its target. */
+export async function checkBackupTarget(path: string): Promise<Result<void>> {
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (!existing) return ok(undefined);
+  if (existing.isFile() && AGE_HEADER.startsWith(await text(createReadStream(path, { end: AGE_HEADER.length - 1 }))))
+    return ok(undefined);
+  return err("conflict", `${path} already exists and is not a backup`, { hint: "choose another name for the backup" });
 }
 
 /** Returns the pieces of the encrypted file. */

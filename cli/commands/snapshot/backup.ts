@@ -6,6 +6,7 @@ import { err, failureOf, ok, type Result } from "#core/base";
 import {
   type Backup,
   type BackupKeys,
+  checkBackupTarget,
   inspectArchive,
   ScratchFile,
   SMALL_FILE_BYTES_MAX,
@@ -54,6 +55,8 @@ async function run(context: Context): Promise<number> {
 }
 
 async function save(context: Context, path: string): Promise<Result<Backup>> {
+  const checked = await checkBackupTarget(path);
+  if (!checked.ok) return checked;
   const tlsFiles = readTlsFiles(context.flags.list("tls-file"));
   if (!tlsFiles.ok) return tlsFiles;
   const passphrase = await readNewPassphrase(context);
