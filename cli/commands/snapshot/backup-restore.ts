@@ -52,6 +52,7 @@ async function restore(context: Context, path: string, dataDir?: string, tlsDir?
   await using file = await open(path);
   const passphrase = await readPassphrase(context);
   const backup = passphrase.ok ? await readBackup(file.createReadStream(), passphrase.value) : passphrase;
+  if (context.signal.aborted) return err("cancelled", "the restore was interrupted, and nothing has been written");
   if (!backup.ok) return backup;
   const { snapshot, keys, tlsFiles } = backup.value;
   const written = tlsDir ? writeTlsFiles(tlsDir, tlsFiles) : ok([]);
