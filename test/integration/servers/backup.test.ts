@@ -18,6 +18,7 @@ import {
 const config = `acl { enabled = true }
   audit { enabled = true }
   server {
+    raft_multiplier = 4
     min_heartbeat_ttl = "1s"
     client_introduction { enforcement = "none" }
   }`;
