@@ -36,14 +36,14 @@ async function run(context: Context): Promise<number> {
     err("io", failureOf(error).message),
   );
   if (!restored.ok) return fail(context, `Error restoring ${path}: `, restored.failure);
-  showSummary(context, restored.value);
+  const exitCode = showSummary(context, restored.value);
   if (flags.bool("verify")) io.out("\nThe backup is intact.\n");
   if (tlsDir) io.out(`\nTLS files written to ${tlsDir}\n`);
   if (dataDir)
     io.out(
       `\nServer restored to ${dataDir}\nRestore the other servers from the same file, and start all with region = "${restored.value.snapshot.meta.Region}".\n`,
     );
-  return 0;
+  return exitCode;
 }
 
 async function restore(context: Context, path: string, dataDir?: string, tlsDir?: string): Promise<Result<Backup>> {

@@ -2,8 +2,10 @@ import type { Backup } from "#cli/backup";
 import { keyValues, timestamp } from "#cli/render";
 import type { Context } from "#cli/shell";
 
-/** Prints what a backup contains, and warns of wrapping keys that it needs but lacks. */
-export function showSummary({ io }: Context, { snapshot: { meta, store }, keys, tlsFiles }: Backup): void {
+const EXIT_LACKS_KEY = 2;
+
+/** Prints what a backup contains, warns of wrapping keys that it needs but lacks, and returns the exit code. */
+export function showSummary({ io }: Context, { snapshot: { meta, store }, keys, tlsFiles }: Backup): number {
   const summary = keyValues([
     ["Region", meta.Region],
     ["Created", timestamp(Date.parse(meta.Created))],
@@ -22,4 +24,5 @@ export function showSummary({ io }: Context, { snapshot: { meta, store }, keys, 
       : `the restored servers need the same keyring "${provider}" block, because that service keeps the key ${wrappingKeyId}`,
   );
   for (const warning of new Set(warnings)) io.err(`Warning: ${warning}\n`);
+  return lacking.some(({ provider }) => provider === "aead") ? EXIT_LACKS_KEY : 0;
 }

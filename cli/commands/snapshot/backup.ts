@@ -25,7 +25,7 @@ export const command: Command = {
   usage: "[options] <file>",
   help: `Writes everything that \`operator restore\` needs to bring the region back on empty machines: a snapshot, the keyring,
 the authority of the mesh, and the gossip keys. The file is encrypted with a passphrase, and appears only when it is
-complete. This command needs a management token.`,
+complete. This command needs a management token. The exit code is 2 if the backup lacks a key of the keystore.`,
   usesApi: true,
   flags: [
     passphraseFlag,
@@ -46,12 +46,12 @@ async function run(context: Context): Promise<number> {
   try {
     const saved = await save(context, path);
     if (!saved.ok) return fail(context, PREFIX, saved.failure);
-    showSummary(context, saved.value);
+    const exitCode = showSummary(context, saved.value);
+    context.io.out(`\nBackup written to ${path}\n`);
+    return exitCode;
   } catch (error) {
     return fail(context, PREFIX, failureOf(error));
   }
-  context.io.out(`\nBackup written to ${path}\n`);
-  return 0;
 }
 
 async function save(context: Context, path: string): Promise<Result<Backup>> {

@@ -158,3 +158,11 @@ test("a single restored server leads at once, survives a restart, and gives its 
     return (await read("new")).ok && (await read("nomad/jobs/web")).ok;
   });
 });
+
+test("a backup that lacks a key of the keystore does not look like a success", async () => {
+  for (const { dataDir } of servers) rmSync(join(dataDir, "server/keystore"), { recursive: true, force: true });
+  expect(await operator("backup", "incomplete")).toMatchObject({
+    code: 2,
+    out: expect.stringContaining("the backup cannot decrypt what that key protects"),
+  });
+});
