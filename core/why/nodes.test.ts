@@ -95,6 +95,12 @@ describe("the obstacles on a node", () => {
     ]);
   });
 
+  test("suggest freeing up space if the disk is too small", () => {
+    const ephemeralDisk = { sticky: false, migrate: false, sizeMb: 1e9 };
+    const book = region([sampleNode(1)], job("web", 100, {}, { ephemeralDisk }));
+    expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining(": free up space on the node's disk, ask for less")]);
+  });
+
   test("do not include memory that the job could get by preemption", () => {
     const book = region([sampleNode(1)], job("low", 4000, { priority: 20 }), job("high", 4000, { priority: 80 }));
     const known = defaultSchedulerConfiguration();

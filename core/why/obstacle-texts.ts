@@ -155,10 +155,13 @@ function remedyOf(
     case "dynamic-ports":
       return "free when other allocations on the node end";
     default:
-      return isTooSmall(obstacle)
-        ? `ask for less \`${resources[obstacle.kind].setting}\`, or add a larger node`
-        : roomRemedy(place, obstacle);
+      return isTooSmall(obstacle) ? sizeRemedy(obstacle.kind) : roomRemedy(place, obstacle);
   }
+}
+
+function sizeRemedy(kind: keyof typeof resources): string {
+  const freeing = kind === "disk" ? "free up space on the node's disk, " : "";
+  return `${freeing}ask for less \`${resources[kind].setting}\`, or add a larger node`;
 }
 
 function constraintRemedy({ constraint, actual }: Extract<Obstacle, { kind: "constraint" }>, nodeId: string): string {

@@ -23,6 +23,7 @@ import { bootId } from "#client/process";
 import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
 import { ServerContact } from "./contact.ts";
+import { DiskCapacity } from "./disk-capacity.ts";
 import { createDrivers, type NodeDrivers } from "./drivers.ts";
 import { makeFolders } from "./folders.ts";
 import { GarbageCollector } from "./garbage.ts";
@@ -105,6 +106,7 @@ export class ClientNode {
   readonly #lock: Disposable;
   readonly #region: RegionMemory;
   readonly #contact: ServerContact;
+  readonly #disk: DiskCapacity;
   #watch: Disposable | undefined;
   #identity: NodeIdentity;
   #node: Node;
@@ -128,6 +130,7 @@ export class ClientNode {
     this.tokens = new NodeTokens(link, this.#credentials, clock);
     this.#region = parts.region;
     this.#contact = parts.contact;
+    this.#disk = new DiskCapacity(config.stateDirectory);
     this.#node = withForgotten(
       parts.networks.describe(parts.volumes.describe(parts.vault?.describe(parts.node) ?? parts.node)),
       this.#region.forgottenCount,
@@ -264,7 +267,8 @@ export class ClientNode {
       sign: (name, signal) => this.tokens.sign(name, signal),
       isLive: (allocId) => this.allocations.get(allocId)?.isDone === false,
     });
-    return attached.ok ? this.allocations.restore() : attached;
+    const restored = attached.ok ? this.allocations.restore() : attached;
+    return restored.ok ? this.#disk.restore(this.allocations.all, this.#options.logger) : restored;
   }
 
   get node(): Node {
@@ -283,8 +287,6 @@ export class ClientNode {
     const { outages, consul } = this.#options;
     const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);
     this.#node = this.#devices.describe(described());
-    this.#presence.start();
-    this.garbage.start();
     const changed = (node: Node): void => {
       this.#node = node;
       this.#presence.changed();
@@ -292,6 +294,10 @@ export class ClientNode {
     consul.onFacts = () => changed(described());
     outages.onChange = () => changed(described());
     const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
+    // The first registration must already count the disk space of the restored allocations.
+    this.#disk.watch(watch);
+    this.#presence.start();
+    this.garbage.start();
     for (const driver of this.#drivers) watchDriver(driver, watch);
     this.#devices.watch(() => changed(this.#devices.describe(this.#node)));
     this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));

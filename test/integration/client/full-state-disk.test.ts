@@ -108,3 +108,17 @@ test.runIf(isRoot)("an allocation that cannot be stored does not start before th
   await reached("complete");
   expect(lines()).toEqual(["run"]);
 });
+
+test.runIf(isRoot)("a node that restarts on a full disk registers with room for its allocations", async () => {
+  const base = clientConfig(folder);
+  const fingerprint = { ...base.fingerprint, diskFreeMib: 0 };
+  const config = { ...base, fingerprint, allocDirectory: join(disk, "alloc") };
+  client = await startClient({ config, link: servers, logger });
+  servers.place(allocationOf(ID, jobOf("web", "service", [shellTask("main", "exec sleep 900")])));
+  await reached("running");
+  await crash();
+  fill(0);
+  servers.nodes.length = 0;
+  client = await startClient({ config, link: servers, logger });
+  expect((await eventually("a registration", () => servers.nodes[0])).nodeResources?.disk.diskMb).toBe(300);
+});
