@@ -71,8 +71,8 @@ export class Run {
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
   /**
-   * Whether the exit status of the shell has yet to arrive. On a full disk, the shell cannot write the task's status to
-   * a file, so its own exit status is the only source.
+   * Whether the exit status of the shell has yet to arrive. If the shell cannot write the task's status to a file, its
+   * own exit status is the only source.
    */
   #awaitsShell = false;
   #lostBytes = 0;

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { TaskGroup } from "#core/model";
 import type { ClientNode } from "#client/node";
+import type { ProcessIdentity } from "#client/process";
+import { supervisorPlaces } from "#client/supervisor";
 import {
   allocationOf,
   clientConfig,
@@ -107,6 +109,20 @@ test.runIf(isRoot)("an allocation that cannot be stored does not start before th
   writeFileSync(join(folder, "go"), "");
   await reached("complete");
   expect(lines()).toEqual(["run"]);
+});
+
+test.runIf(isRoot)("the next supervisor reports the exit status of a task that ends on a full disk", async () => {
+  const script = `echo run >>${folder}/runs; while [ ! -e ${folder}/go ]; do sleep 0.05; done; exit 7`;
+  await start();
+  servers.place(allocationOf(ID, jobOf("once", "batch", [shellTask("main", script)])));
+  await reached("running");
+  const record = readFileSync(supervisorPlaces(join(disk, "state/supervisor")).self, "utf8");
+  fill(0);
+  process.kill((JSON.parse(record.split("\n")[1] as string) as ProcessIdentity).pid, "SIGKILL");
+  writeFileSync(join(folder, "go"), "");
+  await reached("failed");
+  const events = servers.updates.get(ID)?.taskStates["main"]?.events ?? [];
+  expect(events.map((event) => event.displayMessage)).toContain("Exit Code: 7");
 });
 
 test.runIf(isRoot)("a node that restarts on a full disk registers with room for its allocations", async () => {

@@ -93,8 +93,10 @@ async function killAgentAndSupervisor(): Promise<void> {
   process.kill((JSON.parse(record.split("\n")[1] as string) as ProcessIdentity).pid, "SIGKILL");
 }
 
-function exitFiles(): string[] {
-  return readdirSync(join(folder, "data/client/supervisor/runs")).filter((name) => name.endsWith(".exit"));
+function hasExitStatus(allocId: string): boolean {
+  const runs = join(folder, "data/client/supervisor/runs");
+  const files = readdirSync(runs).filter((name) => name.includes(allocId) && name.endsWith(".exit"));
+  return files.some((name) => readFileSync(join(runs, name), "utf8").trim() !== "");
 }
 
 suite("jobs", () => {
@@ -115,7 +117,7 @@ suite("jobs", () => {
 
     await killAgentAndSupervisor();
     writeFileSync(join(folder, "data/alloc", program.ID, "main/local/stop"), "");
-    await until("the jar has ended", () => exitFiles().some((name) => name.includes(program.ID)));
+    await until("the jar has ended", () => hasExitStatus(program.ID));
     await startAgent();
     expect(eventLines(await allocation("jar", "failed"))).toContain("Terminated: Exit Code: 7");
     expect(await page()).toBe("hello from the disk\n");
