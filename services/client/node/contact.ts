@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { Logger, Result, TimerHandle, Timers } from "#core/base";
 import { ok } from "#core/base";
 import type { AllocRunner } from "#client/alloc";
-import { readOrSetAside, writeChecked } from "#client/state";
+import { overwriteChecked, readOrSetAside, writeChecked } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
 /**
@@ -76,9 +76,9 @@ export class ServerContact {
   reached(): void {
     this.#lastMs = this.#options.uptimeMs();
     if (this.limitMs === undefined) return;
-    // A failed write is ignored. The next agent then reads an earlier contact, and stops the tasks too early rather
-    // than too late.
-    writeChecked(this.#path, VERSIONS.current, { boot: this.#options.boot, uptimeMs: this.#lastMs } satisfies Stored);
+    const stored: Stored = { boot: this.#options.boot, uptimeMs: this.#lastMs };
+    // If both writes fail, the next agent reads an earlier contact, and stops the tasks too early rather than too late.
+    if (!writeChecked(this.#path, VERSIONS.current, stored).ok) overwriteChecked(this.#path, VERSIONS.current, stored);
     this.check();
   }
 
@@ -102,7 +102,8 @@ export class ServerContact {
   #stop(runner: AllocRunner, silentMs: number): void {
     const { id, name } = runner.allocation;
     const seconds = Math.round(silentMs / 1000);
-    this.#options.logger.log("warn", `no server has answered for ${seconds} s, so ${name} stops`, { allocId: id });
+    const message = `the node has recorded no answer from a server for ${seconds} s, so ${name} stops`;
+    this.#options.logger.log("warn", message, { allocId: id });
     runner.giveUp();
   }
 

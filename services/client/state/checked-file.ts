@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
@@ -69,6 +70,21 @@ export function syncFolder(path: string): void {
 export function appendChecked(path: string, version: number, body: unknown): boolean {
   try {
     appendFileSync(path, recordOf(version, body), { mode: 0o600 });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Writes a small body over the content of an existing file. This works on a full disk, unless the file system copies
+ * on write. It is only a fallback for `writeChecked`, because a failure can damage the file.
+ */
+export function overwriteChecked(path: string, version: number, body: unknown): boolean {
+  const record = Buffer.from(recordOf(version, body));
+  try {
+    writeFileSync(path, record, { flag: "r+" });
+    truncateSync(path, record.length);
     return true;
   } catch {
     return false;

@@ -2,5 +2,13 @@
  * Small state files with a version and a checksum. They are replaced atomically, so they remain complete even if the
  * process is killed.
  */
-export { appendChecked, readChecked, readOrSetAside, syncFolder, writeChecked, writeDurably } from "./checked-file.ts";
+export {
+  appendChecked,
+  overwriteChecked,
+  readChecked,
+  readOrSetAside,
+  syncFolder,
+  writeChecked,
+  writeDurably,
+} from "./checked-file.ts";
 export { StateFolder } from "./state-folder.ts";

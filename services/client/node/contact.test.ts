@@ -1,0 +1,41 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { orThrow } from "#core/base";
+import type { AllocRunner } from "#client/alloc";
+import { ManualTime, MemoryLogger } from "#test/clients";
+import { rootComponents, SmallDisk } from "#test/support";
+import { ServerContact } from "./contact.ts";
+
+test.runIf(rootComponents())("the next agent knows of a contact that happened while the disk was full", async () => {
+  const disk = SmallDisk.mount(mkdtempSync(join(tmpdir(), "drover-contact-")), 1);
+  if (typeof disk === "string") throw new Error(disk);
+  onTestFinished(() => {
+    disk.unmount();
+    rmSync(disk.path, { recursive: true });
+  });
+  const [time, logger, giveUp] = [new ManualTime(), new MemoryLogger(), vi.fn()];
+  const runner = { allocation: { name: "web" }, stopWithoutServerNs: 25e9, isWanted: true, giveUp };
+  giveUp.mockImplementation(() => (runner.isWanted = false));
+  const open = (): ServerContact => {
+    const uptimeMs = (): number => time.monotonicMs();
+    const contact = orThrow(
+      ServerContact.open({ stateDirectory: disk.path, timers: time, logger, uptimeMs, boot: "a" }),
+    );
+    contact.watch({ all: [runner as unknown as AllocRunner] });
+    return contact;
+  };
+  const first = open();
+  first.reached();
+  disk.fill();
+  await time.pass(20_000);
+  first.reached();
+  first.close();
+  await time.pass(10_000);
+  open();
+  expect(giveUp).not.toHaveBeenCalled();
+  await time.pass(15_000);
+  expect(giveUp).toHaveBeenCalledOnce();
+  expect(logger.lines).toEqual([expect.stringContaining("has recorded no answer from a server for 25 s")]);
+});
