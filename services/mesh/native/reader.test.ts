@@ -106,3 +106,17 @@ test("the proxies of a service share their upstreams, and a change replaces only
   expect(upstreamsOf(first).map((each, at) => each === before[at])).toEqual([false, true]);
   expect(upstreamsOf(first)).toBe(upstreamsOf(twin));
 });
+
+test("services share an upstream, except while one of them has settings for its upstreams", async () => {
+  using region = await started();
+  const watches = ["web", "db"].map((service) => region.watch(sampleSidecar(service, "api")));
+  const upstreamsWith = async (settings: object) => {
+    await region.write({ Kind: "service-defaults", Name: "db", ...settings });
+    await region.pass(1000);
+    return watches.map((snapshots) => (snapshots.at(-1) as ProxySnapshot).upstreams[0]!);
+  };
+  expect(new Set(await upstreamsWith({})).size).toBe(1);
+  const separate = await upstreamsWith({ UpstreamConfig: { Defaults: { Limits: { MaxConnections: 3 } } } });
+  expect(separate.map(({ limits }) => limits?.maxConnections)).toEqual([undefined, 3]);
+  expect(new Set(await upstreamsWith({})).size).toBe(1);
+});

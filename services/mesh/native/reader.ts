@@ -69,9 +69,11 @@ export class Reader implements MeshReader, Disposable {
     );
   }
 
-  upstream(caller: string, option: UpstreamOption) {
-    return this.#valueOf(option, () =>
-      this.#followShared(["upstream", caller, option], (reader) => nativeUpstream(caller, option, reader)),
+  upstream(caller: string | undefined, option: UpstreamOption) {
+    const input = ["upstream", caller, option];
+    // A later build may pass the same option with or without a caller, so these two cases need different keys.
+    return this.#valueOf(caller === undefined ? option : JSON.stringify(input), () =>
+      this.#followShared(input, (reader) => nativeUpstream(caller, option, reader)),
     );
   }
 

@@ -74,8 +74,8 @@ export interface MeshReader {
   inbound(proxy: SidecarDefinition): InboundPart | undefined;
   /** Returns the result of `nativeOutbound` in the same way. Proxies that call the same upstreams share it. */
   outbound(caller: Caller): OutboundPart | undefined;
-  /** Returns the result of `nativeUpstream` in the same way. The proxies of one service share it. */
-  upstream(caller: string, option: UpstreamOption): Upstream | undefined;
+  /** Returns the result of `nativeUpstream` in the same way. Proxies that pass the same arguments share it. */
+  upstream(caller: string | undefined, option: UpstreamOption): Upstream | undefined;
 }
 
 /**
@@ -102,9 +102,12 @@ function sidecarSnapshot(proxy: SidecarDefinition, reader: MeshReader): MeshSnap
 
 export function nativeOutbound(caller: Caller, reader: MeshReader): OutboundPart | undefined {
   const destinations = caller.outboundPort === undefined ? [] : readOwn(reader, "destinations", caller.service);
-  let isComplete = destinations !== undefined;
+  const serviceDefaults = entryOf(reader, "service-defaults", caller.service);
+  // Most services have no settings for their upstreams, and can therefore share them with each other.
+  const owner = serviceDefaults?.UpstreamConfig ? caller.service : undefined;
+  let isComplete = destinations !== undefined && serviceDefaults !== undefined;
   const outbound = outboundOf(caller, destinations ?? [], (option) => {
-    const upstream = reader.upstream(caller.service, option);
+    const upstream = reader.upstream(owner, option);
     isComplete &&= upstream !== undefined;
     return upstream;
   });
@@ -117,8 +120,14 @@ export function nativeInbound(proxy: SidecarDefinition, reader: MeshReader): Inb
   return roots && own && inboundOf(proxy, { ...own, roots, defaultPolicy: undefined }, place);
 }
 
-export function nativeUpstream(caller: string, option: UpstreamOption, reader: MeshReader): Upstream | undefined {
-  const [chains, serviceDefaults] = [chainsOf([option], reader), entryOf(reader, "service-defaults", caller)];
+/** `caller` names the service whose service-defaults apply to the upstream, if any do. */
+export function nativeUpstream(
+  caller: string | undefined,
+  option: UpstreamOption,
+  reader: MeshReader,
+): Upstream | undefined {
+  const chains = chainsOf([option], reader);
+  const serviceDefaults = caller === undefined ? null : entryOf(reader, "service-defaults", caller);
   return chains && serviceDefaults !== undefined ? upstreamOf(option, { chains, serviceDefaults }) : undefined;
 }
 
