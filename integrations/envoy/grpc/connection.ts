@@ -11,6 +11,8 @@ const FRAME_BYTES_MAX = 16_384;
 const HEADER_BYTES_MAX = 16_384;
 /** A client that lets more buffers than this wait on a stream asks without reading, and is disconnected. */
 const WAITING_BUFFERS_MAX = 64;
+/** Output up to this size is copied into one buffer, which costs less than handing its parts to the socket. */
+const JOINED_BYTES_MAX = 4096;
 const FIRST_WINDOW = 65_535;
 const ID_MASK = 0x7fff_ffff;
 const INITIAL_WINDOW_SIZE = 4;
@@ -44,11 +46,15 @@ type StreamAcceptor = (connection: Connection, id: number, path: string) => void
 class ProtocolError extends Error {}
 
 export class Connection {
+  /** The connections that write after the current task. */
+  static readonly #due: Connection[] = [];
   readonly #socket: Socket;
   readonly #requested: StreamAcceptor;
   readonly #streams = new Map<number, Stream>();
   readonly #flow: Flow = { id: 0, window: FIRST_WINDOW, owed: 0 };
   readonly #paths = new PathReader();
+  /** The frames for the next write to the socket. */
+  #output: Buffer[] | undefined;
   #initialWindow = FIRST_WINDOW;
   #lastId = 0;
   #hasPreface = false;
@@ -85,12 +91,12 @@ export class Connection {
     const stream = this.#streams.get(id);
     if (!stream) return;
     if (stream.waiting.push(...parts) > WAITING_BUFFERS_MAX) this.#socket.destroy();
-    else if (!this.#isReading) this.#flushSoon();
+    else if (!this.#isReading) while (this.#sendData(stream));
   }
 
   /** Sends the last headers of a stream, and tells the client to stop sending. */
   end(id: number, headers: Buffer): void {
-    this.#flush();
+    this.#sendWaiting();
     this.#write(frame.headers, flag.endHeaders | flag.endStream, id, headers);
     this.#write(frame.reset, 0, id, numbers(errorCode.none));
     this.#forget(id);
@@ -104,7 +110,6 @@ export class Connection {
 
   #received(piece: Buffer): void {
     const socket = this.#socket;
-    socket.cork();
     this.#isReading = true;
     try {
       this.#readFrames(this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]));
@@ -112,12 +117,12 @@ export class Connection {
       if (!(thrown instanceof ProtocolError)) throw thrown;
       const reason = Buffer.concat([numbers(this.#lastId, errorCode.protocol), Buffer.from(thrown.message)]);
       this.#write(frame.goAway, 0, 0, reason);
-      socket.uncork();
+      this.#flush();
       return void socket.destroy();
     }
+    this.#sendWaiting();
     this.#isReading = false;
     this.#flush();
-    socket.uncork();
     // Without this pause, a client that asks but never reads could fill the memory with answers.
     if (socket.writableLength > 0 && socket.writableNeedDrain) socket.pause();
   }
@@ -228,46 +233,59 @@ export class Connection {
     this.#write(frame.settings, flag.acknowledged, 0, NO_BYTES);
   }
 
-  /**
-   * Like `flush`, but the socket writes only after the current task. A change often concerns many connections, and
-   * writes that follow each other directly take a third of the time of writes with other work between them.
-   */
-  #flushSoon(): void {
-    this.#socket.cork();
-    this.#flush();
-    process.nextTick(() => this.#socket.uncork());
-  }
-
   /** Sends as much of the waiting data as the windows allow. */
-  #flush(): void {
-    this.#socket.cork();
+  #sendWaiting(): void {
     for (const stream of this.#streams.values()) while (this.#sendData(stream));
-    this.#socket.uncork();
   }
 
   /** Sends one data frame. Returns false if there was nothing to send, or no room for it. */
   #sendData(stream: Stream): boolean {
     const { waiting } = stream;
-    const waitingBytes = waiting.reduce((sum, part) => sum + part.length, 0);
-    const length = Math.min(waitingBytes, FRAME_BYTES_MAX, stream.window, this.#flow.window);
-    if (length <= 0 || !this.#socket.writable) return false;
+    const length = Math.min(lengthOf(waiting), FRAME_BYTES_MAX, stream.window, this.#flow.window);
+    if (length <= 0) return false;
     stream.window -= length;
     this.#flow.window -= length;
-    this.#socket.write(frameHead(length, frame.data, 0, stream.id));
+    this.#queue(frameHead(length, frame.data, 0, stream.id));
     for (let rest = length; rest > 0; ) {
       const part = waiting.shift() as Buffer;
       if (part.length > rest) waiting.unshift(part.subarray(rest));
-      this.#socket.write(part.length > rest ? part.subarray(0, rest) : part);
+      this.#queue(part.length > rest ? part.subarray(0, rest) : part);
       rest -= part.length;
     }
     return true;
   }
 
   #write(type: number, flags: number, id: number, payload: Buffer): void {
-    if (!this.#socket.writable) return;
-    this.#socket.write(frameHead(payload.length, type, flags, id));
-    if (payload.length > 0) this.#socket.write(payload);
+    this.#queue(frameHead(payload.length, type, flags, id));
+    if (payload.length > 0) this.#queue(payload);
   }
+
+  /**
+   * Output that does not answer input is written after the current task. A change often concerns many connections, and
+   * writes that follow each other directly take a third of the time of writes with other work between them.
+   */
+  #queue(bytes: Buffer): void {
+    if (!this.#output && !this.#isReading && Connection.#due.push(this) === 1) process.nextTick(Connection.#flushDue);
+    (this.#output ??= []).push(bytes);
+  }
+
+  static #flushDue(this: void): void {
+    for (const connection of Connection.#due.splice(0)) connection.#flush();
+  }
+
+  #flush(): void {
+    const [socket, output] = [this.#socket, this.#output];
+    this.#output = undefined;
+    if (!output || !socket.writable) return;
+    if (lengthOf(output) <= JOINED_BYTES_MAX) return void socket.write(Buffer.concat(output));
+    socket.cork();
+    for (const part of output) socket.write(part);
+    socket.uncork();
+  }
+}
+
+function lengthOf(parts: readonly Buffer[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
 }
 
 function demand(isTrue: boolean, complaint: string): void {
