@@ -51,12 +51,13 @@ export class DeltaStream {
     listener: new Subscription("listener"),
     route: new Subscription("route"),
   };
+  readonly #inOrder = kinds.map((kind) => this.#of(kind));
   #resources: ResourceSet | undefined;
   #nonce = 0;
 
   /** Replaces the resources. Nothing is sent before the first call. */
   update(resources: ResourceSet): StreamResponse[] {
-    for (const kind of kinds) this.#of(kind).set(resources[kind]);
+    for (const subscription of this.#inOrder) subscription.set(resources[subscription.kind]);
     this.#resources = resources;
     return this.#next();
   }
@@ -110,18 +111,17 @@ export class DeltaStream {
   #next(): StreamResponse[] {
     if (!this.#resources) return [];
     const responses: StreamResponse[] = [];
-    for (const kind of kinds) {
-      const response = this.#nextOf(kind, this.#resources);
+    for (const subscription of this.#inOrder) {
+      const response = subscription.mayHaveNews ? this.#nextOf(subscription, this.#resources) : undefined;
       if (response) responses.push(response);
     }
     return responses;
   }
 
-  #nextOf(kind: ResourceKind, set: ResourceSet): StreamResponse | undefined {
-    const subscription = this.#of(kind);
-    if (!subscription.isOpen || subscription.inFlight) return undefined;
+  #nextOf(subscription: Subscription, set: ResourceSet): StreamResponse | undefined {
+    const { kind } = subscription;
     const resources = this.#mayAdd(kind) ? this.#additions(subscription, set[kind]) : none;
-    const removed = this.#mayRemove(kind) ? subscription.superfluous() : none;
+    const removed = this.#removals(subscription);
     if (resources.length === 0 && removed.length === 0) return undefined;
     const nonce = (++this.#nonce).toString(16);
     subscription.inFlight = { nonce, sent: resources, removed };
@@ -138,6 +138,11 @@ export class DeltaStream {
     const missing = subscription.missing();
     if (subscription.owedRemovals.size > 0) for (const { name } of missing) subscription.owedRemovals.delete(name);
     return missing;
+  }
+
+  #removals(subscription: Subscription): readonly string[] {
+    const superfluous = subscription.superfluous();
+    return superfluous.length > 0 && this.#mayRemove(subscription.kind) ? superfluous : none;
   }
 
   /**

@@ -43,12 +43,17 @@ export class Subscription {
   #resources: ReadonlyMap<string, EncodedResource> = new Map();
   /**
    * The names whose state may have changed. Only these are compared, so that the cost depends on the size of the change
-   * and not of the set.
+   * and not of the set. Without such names, which is the usual state, there is no set that would have to be read.
    */
-  readonly #touched = new Set<string>();
+  #touched: Set<string> | undefined;
 
   constructor(kind: ResourceKind) {
     this.kind = kind;
+  }
+
+  /** Whether a response may be due. */
+  get mayHaveNews(): boolean {
+    return this.isOpen && !this.inFlight && (this.#touched !== undefined || this.alone.length > 0);
   }
 
   wants(name: string): boolean {
@@ -60,10 +65,11 @@ export class Subscription {
     const before = this.#resources;
     this.#resources = resources;
     if (!this.isOpen || before === resources) return;
-    const changed = changedNames(before, resources);
-    this.#touch(changed);
-    // The refused content has been replaced, so the refusal no longer matters.
-    for (const name of changed) this.refused.delete(name);
+    for (const name of changedNames(before, resources)) {
+      this.#touch(name);
+      // The refused content has been replaced, so the refusal no longer matters.
+      this.refused.delete(name);
+    }
   }
 
   /**
@@ -77,46 +83,51 @@ export class Subscription {
     this.names.add(name);
     if (!isKnown) this.has.delete(name);
     this.owedRemovals.add(name);
-    this.#touched.add(name);
+    this.#touch(name);
   }
 
   unsubscribe(name: string): void {
     this.names.delete(name);
     if (!this.wants(name)) this.has.delete(name);
-    this.#touched.add(name);
+    this.#touch(name);
   }
 
   setWildcard(isWildcard: boolean): void {
     this.isWildcard = isWildcard;
-    this.#touch(this.#resources.keys());
+    for (const name of this.#resources.keys()) this.#touch(name);
   }
 
   /** Records the versions that the client kept from an earlier stream. */
   keep(known: Readonly<Record<string, string>>): void {
     for (const [name, version] of Object.entries(known)) {
       this.has.set(name, version);
-      this.#touched.add(name);
+      this.#touch(name);
     }
   }
 
   /** Marks a resource to be sent again. */
   forget(name: string): void {
     this.has.delete(name);
-    this.#touched.add(name);
+    this.#touch(name);
   }
 
-  #touch(names: Iterable<string>): void {
-    for (const name of names) this.#touched.add(name);
+  #touch(name: string): void {
+    (this.#touched ??= new Set()).add(name);
+  }
+
+  #untouch(name: string): void {
+    if (this.#touched?.size === 1 && this.#touched.has(name)) this.#touched = undefined;
+    else this.#touched?.delete(name);
   }
 
   /** Returns the resources that Envoy should have but does not, except for versions that it refused. */
   missing(): readonly EncodedResource[] {
-    if (this.#touched.size === 0) return none;
+    if (!this.#touched) return none;
     const missing: EncodedResource[] = [];
     for (const name of this.#touched) {
       const resource = this.#resources.get(name);
       if (resource && this.#isMissing(resource)) missing.push(resource);
-      else if (resource || !this.#isSuperfluous(name)) this.#touched.delete(name);
+      else if (resource || !this.#isSuperfluous(name)) this.#untouch(name);
     }
     return missing;
   }
@@ -126,7 +137,7 @@ export class Subscription {
    * not exist.
    */
   superfluous(): readonly string[] {
-    if (this.#touched.size === 0) return none;
+    if (!this.#touched) return none;
     return [...this.#touched].filter((name) => this.#isSuperfluous(name));
   }
 
@@ -165,8 +176,8 @@ export class Subscription {
     this.has.set(name, version);
     if (this.refused.size > 0) this.refused.delete(name);
     // If the resource has changed in the meantime, its new version or its removal must still be sent.
-    if (this.#resources.get(name)?.version === version) this.#touched.delete(name);
-    else this.#touched.add(name);
+    if (this.#resources.get(name)?.version === version) this.#untouch(name);
+    else this.#touch(name);
   }
 
   /** Records a refusal, unless the resource has changed in the meantime. */
@@ -178,6 +189,6 @@ export class Subscription {
     this.has.delete(name);
     this.refused.delete(name);
     this.owedRemovals.delete(name);
-    this.#touched.add(name);
+    this.#touch(name);
   }
 }
