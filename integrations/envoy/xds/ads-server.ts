@@ -133,6 +133,7 @@ export class AdsServer {
   /** `leave` frees the stream's place in the admission queue. */
   #serve(call: GrpcCall, session: Session, leave: () => void): void {
     let nodeId: string | undefined;
+    let isConfigured = false;
     const received = (messages: readonly Buffer[]): void => {
       for (const bytes of messages) {
         const request = parsed(call, () => session.read(bytes));
@@ -144,7 +145,10 @@ export class AdsServer {
         if (request.refusal !== undefined) this.#refused(nodeId, kind, request.refusal);
         session.answer(kind, request);
       }
-      if (session.status("listener").isCurrent) leave();
+      if (!isConfigured && session.status("listener").isCurrent) {
+        isConfigured = true;
+        leave();
+      }
       if (nodeId !== undefined) this.#options.changed(nodeId);
     };
     this.#streams++;

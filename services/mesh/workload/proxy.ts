@@ -62,6 +62,8 @@ export class WorkloadProxy implements Disposable {
   readonly #ads: AdsServer;
   readonly #watch: Disposable;
   readonly #closed = new AbortController();
+  /** Repeats the state of `closed`, because reading a signal is too slow to do for every message. */
+  #isClosed = false;
   #sent: Configuration | undefined;
   #hasArrived = false;
   #leaveArrivals: (() => void) | undefined;
@@ -186,6 +188,7 @@ export class WorkloadProxy implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     this.#closed.abort();
     this.#watch[Symbol.dispose]();
     this.#ads.close();
@@ -211,9 +214,12 @@ export class WorkloadProxy implements Disposable {
   }
 
   #changed(): void {
-    if (this.#closed.signal.aborted) return;
+    if (this.#isClosed) return;
     this.#hasAccepted ||= this.#isCurrent();
-    if (this.#hasAccepted) this.#leaveArrivals?.();
+    if (this.#hasAccepted && this.#leaveArrivals) {
+      this.#leaveArrivals();
+      this.#leaveArrivals = undefined;
+    }
     this.#request.changed();
   }
 
