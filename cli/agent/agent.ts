@@ -1,7 +1,7 @@
 import { type Failure, ok, type Result } from "#core/base";
 import { diagnosisOf } from "#cli/diagnosis";
 import type { AgentProcess } from "./agent-process.ts";
-import { devDirectory, openDataDirectory } from "./data-directory.ts";
+import { checkClientOwner, devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
 import { checkDevFolders, markDevFolders } from "./dev-folders.ts";
 import type { AgentOptions } from "./options.ts";
@@ -26,6 +26,8 @@ export async function startAgent(
   if (!checked.ok) return checked;
   if (options.isDev) await reapDeadDevRuns(systemTimers, logger);
   const root = options.isDev && options.dataDir === "" ? devDirectory() : options.dataDir;
+  const owned = options.clientEnabled ? checkClientOwner(root) : ok(undefined);
+  if (!owned.ok) return owned;
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
   const directory = openDataDirectory(root, { state, alloc });
   if (!directory.ok) return directory;

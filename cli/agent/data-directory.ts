@@ -100,6 +100,16 @@ export function ownUid(): number {
   return process.geteuid?.() ?? 0;
 }
 
+/** A client starts the plugins in its data directory, so the owner of that folder could act with the client's rights. */
+export function checkClientOwner(root: string): Result<void> {
+  const owner = existsSync(root) ? statSync(root).uid : 0;
+  if (ownUid() !== 0 || owner === 0) return ok(undefined);
+  return err("denied", `data directory ${root} belongs to another user (${owner}), who could run programs as root`, {
+    field: "data_dir",
+    hint: `give the client a new data_dir, or run \`chown root:root ${root}\` if you trust its content`,
+  });
+}
+
 /** Refuses the data of another user, because that user's next agent could not read the files that this one creates. */
 function refuseOwner(root: string, owner: number): Result<never> {
   return err("denied", `data directory ${root} belongs to another user (${owner})`, {

@@ -159,7 +159,7 @@ async function runServerUnit(guest: Guest): Promise<void> {
   };
   const call = "curl -fs --retry 300 --retry-delay 2 --retry-all-errors http://127.0.0.1:4646";
   await guest.run(`systemctl stop drover-setup.timer drover-setup.service drover-client
-    rm -r /etc/drover/*
+    rm -r /etc/drover/* /var/lib/drover/version
     echo '${JSON.stringify(config)}' >/etc/drover/agent.json
     systemctl start drover-server
     ${call}/v1/var/kept -X PUT -d '{"Items": {"answer": "forty-two"}}'

@@ -14,7 +14,15 @@ dpkg() { command dpkg --force-unsafe-io --no-triggers "$@"; }
 
 dpkg --install drover.deb
 test -z "$(dpkg --verify drover)"
-test "$(stat -c '%U:%G %a' /etc/drover /var/lib/drover | xargs)" = "root:drover 750 drover:drover 751"
+test "$(stat -c '%U:%G %a' /etc/drover /var/lib/drover | xargs)" = "root:drover 750 root:root 751"
+give_to_server=$(sed -n 's/^ExecStartPre=+//p' /lib/systemd/system/drover-server.service)
+touch /var/lib/drover/version
+eval "$give_to_server"
+test "$(stat -c %U /var/lib/drover)" = root
+rm /var/lib/drover/version
+eval "$give_to_server"
+test "$(stat -c %U /var/lib/drover)" = drover
+timeout 120 drover agent -client -servers 127.0.0.1:1 -data-dir /var/lib/drover 2>&1 | grep "could run programs as root"
 setpriv --reuid drover drover version
 test -z "$(systemd-analyze verify drover-server.service drover-client.service 2>&1 | grep drover)"
 

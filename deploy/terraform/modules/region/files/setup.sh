@@ -33,8 +33,8 @@ install_drover() {
     exit 1
   fi
   apt_install --allow-downgrades "$download/drover.deb"
-  # The package leaves an existing folder alone, and a mount point from `prepare` belongs to root.
-  install -d -o drover -g drover -m 0751 /var/lib/drover
+  # The package leaves an existing folder alone, and everybody may list a mount point from `prepare`.
+  chmod 0751 /var/lib/drover
 }
 
 secret() {
