@@ -102,7 +102,9 @@ async function run(context: Context): Promise<number> {
 }
 
 function exampleText(isShort: boolean): string {
-  const text = example.replace("NODE", () => process.execPath.replaceAll("\\", "\\\\"));
+  // An upgrade of the Debian package removes the folder of this build, and other machines may have another build.
+  const node = process.execPath.replace(/^\/usr\/lib\/drover\/builds\/[^/]+/, "/usr/lib/drover/current");
+  const text = example.replace("NODE", () => node.replaceAll("\\", "\\\\"));
   return isShort ? withoutComments(text) : text;
 }
 

@@ -24,6 +24,8 @@ eval "$give_to_server"
 test "$(stat -c %U /var/lib/drover)" = drover
 timeout 120 drover agent -client -servers 127.0.0.1:1 -data-dir /var/lib/drover 2>&1 | grep "could run programs as root"
 setpriv --reuid drover drover version
+drover job init
+grep -F '"/usr/lib/drover/current/node/bin/node"' example.nomad.hcl
 test -z "$(systemd-analyze verify drover-server.service drover-client.service 2>&1 | grep drover)"
 
 # Two copies of the build stand for earlier versions, of which one is still running.
