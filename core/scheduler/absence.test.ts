@@ -388,6 +388,20 @@ describe("an allocation whose node is away", () => {
   });
 });
 
+test.each([
+  ["stopped", { stop: true }, ["1 stop lost"]],
+  ["changed", { meta: { version: "2" } }, ["1 stop lost", "2 run running"]],
+])("an allocation is lost if its job was %s just before its node went down", async (_, job, expected) => {
+  const region = await onFirst({}, {});
+  await region.open(1, false);
+  region.cut(1);
+  await region.run({ id: "web", ...job });
+  expect(region.statuses()[0]).toBe("1 stop running");
+  await region.pass(60);
+  expect(region.statuses()).toEqual(expected);
+  expect(region.store.summary("default", "web")?.summary?.["web"]).toMatchObject({ lost: 1 });
+});
+
 describe("work that a batch job has completed is not done again", () => {
   for (const where of [1, 2])
     test(where === 1 ? "by the replacement" : "by the original", async () => {

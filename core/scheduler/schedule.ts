@@ -43,7 +43,7 @@ import {
 } from "./rollout.ts";
 import { staggerFollowUps } from "./stagger.ts";
 import { eachInSteps, type Steps, withoutPauses } from "./steps.ts";
-import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
+import { reasons, type Stop, stopAll, stopOf, unconfirmedStops } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
@@ -148,7 +148,7 @@ function stopDecision(
   return {
     job,
     placed: [],
-    stopped,
+    stopped: [...stopped, ...unconfirmedStops(store, slots)],
     moved: [],
     absent: [],
     resumed: [],
@@ -242,7 +242,7 @@ class Scheduling {
     return {
       job: this.#job,
       placed: this.#placed.filter(({ placements }) => placements.length > 0),
-      stopped: [...this.#stopped.values()],
+      stopped: [...this.#stopped.values(), ...unconfirmedStops(this.#store, this.#slots)],
       kept: this.#kept,
       moved: affordable.flatMap((plan) => plan.inPlace),
       absent: plans.flatMap((plan) => plan.absent),

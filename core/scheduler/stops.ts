@@ -1,11 +1,13 @@
 import type { ClientStatus } from "#core/model";
-import type { Store } from "#core/store";
+import { isStopping, type Store } from "#core/store";
 
 export interface Stop {
   readonly slot: number;
   readonly description: string;
   /** `lost` if the node can no longer report how the allocation ended. */
   readonly clientStatus: ClientStatus | null;
+  /** Whether the allocation was evicted earlier, and must keep that status. */
+  readonly isEvicted?: boolean;
 }
 
 export const reasons = {
@@ -28,6 +30,19 @@ export function stopAll(store: Store, slots: readonly number[]): Stop[] {
 /** Stops an allocation. It counts as lost if its node cannot report how it ended. */
 export function stopOf(store: Store, slot: number, description: string): Stop {
   return { slot, description, clientStatus: isNodeLost(store, slot) ? "lost" : null };
+}
+
+/**
+ * Finds the allocations that were told to stop before their node fell silent, and marks them as lost. They keep the
+ * reason for their stop, because it decides whether they are replaced.
+ */
+export function unconfirmedStops(store: Store, slots: readonly number[]): Stop[] {
+  return slots
+    .filter((slot) => isStopping(store, slot) && isNodeLost(store, slot))
+    .map((slot) => ({
+      ...stopOf(store, slot, store.controlAt(slot).desiredDescription),
+      isEvicted: store.allocations.desiredAt(slot) === "evict",
+    }));
 }
 
 /** Whether the node of an allocation cannot report anything about it. */

@@ -1,4 +1,4 @@
-import type { TaskGroup } from "#core/model";
+import { hasEnded, type TaskGroup } from "#core/model";
 import type { Store } from "./store.ts";
 
 /** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
@@ -35,4 +35,9 @@ export function absenceEndMs(store: Store, slot: number, nowMs: number): number 
   const sinceMs = isUnknown ? store.controlAt(slot).allocStates?.at(-1)?.timeMs : undefined;
   // Count from now at the latest. A clock that was ahead may have recorded a time in the future.
   return Math.min(sinceMs ?? nowMs, nowMs) + rules.limitMs;
+}
+
+/** Whether an allocation was told to stop, and its node has not reported its end yet. */
+export function isStopping({ allocations }: Store, slot: number): boolean {
+  return allocations.desiredAt(slot) !== "run" && !hasEnded(allocations.clientAt(slot));
 }

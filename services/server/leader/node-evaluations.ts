@@ -1,6 +1,6 @@
 import { type Clock, type Random, uuidFrom } from "#core/base";
 import { type Evaluation, newEvaluation } from "#core/model";
-import type { Store } from "#core/store";
+import { isStopping, type Store } from "#core/store";
 
 /**
  * The kind of change to a node. If the node has merely reconnected (`returned`), most of its allocations keep running,
@@ -9,8 +9,8 @@ import type { Store } from "#core/store";
 export type NodeChange = "changed" | "returned";
 
 /**
- * Creates an evaluation for each job that a change to the node may affect: the jobs with live allocations on it, and
- * all system jobs.
+ * Creates an evaluation for each job that a change to the node may affect: the jobs with live or stopping allocations
+ * on it, and all system jobs.
  */
 export function nodeEvaluations(
   store: Store,
@@ -19,10 +19,15 @@ export function nodeEvaluations(
   change: NodeChange = "changed",
 ): Evaluation[] {
   const { allocations, nodes } = store;
-  const live = allocations.ofNode(nodes.slotOf(nodeId)).filter((slot) => allocations.isLiveAt(slot));
+  const slots = allocations.ofNode(nodes.slotOf(nodeId));
+  const live = slots.filter((slot) => allocations.isLiveAt(slot));
   const concerned = change === "changed" ? live : live.filter((slot) => !simplyContinues(store, slot));
   const running = concerned.map((slot) => store.job(allocations.jobAt(slot).namespace, allocations.jobAt(slot).id));
-  const jobs = new Set([...running, ...store.systemJobs()].filter((job) => job !== undefined));
+  // The job of a stopping allocation may have been purged, and the allocation must still be marked as lost.
+  const stopping = (change === "changed" ? slots.filter((slot) => isStopping(store, slot)) : [])
+    .map((slot) => allocations.jobAt(slot))
+    .map((job) => store.job(job.namespace, job.id) ?? job);
+  const jobs = new Set([...running, ...stopping, ...store.systemJobs()].filter((job) => job !== undefined));
   const nowMs = clock.nowMs();
   return [...jobs].map((job) =>
     newEvaluation(job, "node-update", { id: uuidFrom(random), nowMs }, { nodeId, jobModifyIndex: job.jobModifyIndex }),

@@ -172,6 +172,21 @@ test("work runs again if its main task exits with 0 only because it was stopped"
   expect(region.statuses).toEqual(["stop lost", "run pending"]);
 });
 
+test("work runs again if a drain has interrupted it just before its node was lost", async () => {
+  const region = new Region("batch", { tasks: [main] });
+  await region.start();
+  const { id: nodeId } = sampleNode(1);
+  const drainSpec = { deadlineNs: -1, ignoreSystemJobs: false };
+  await region.nodeChanges.drain(nodeId, { nodeId, drainSpec, markEligible: false, meta: null }, "");
+  await region.pass(2);
+  region.stop();
+  region.exit("main");
+  await region.loseNode();
+  await region.join(1);
+  await region.join(2);
+  expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
+
 test("work runs again if only one of its main tasks has finished", async () => {
   const region = new Region("batch", { tasks: [main, sampleTask({ name: "other" })] });
   await region.start();

@@ -1,4 +1,5 @@
 import { AllocationDetails, type AllocationReport, hasEnded, hasFinishedWork, isBatchJob } from "#core/model";
+import { stopReasons } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { decodeBinary, encodeBinary } from "#core/wire";
 
@@ -14,7 +15,9 @@ export function withLostWorkSettled(store: Store, reports: readonly AllocationRe
   return reports.map((report) => settled(store, report)).filter((report) => report !== undefined);
 }
 
-function settled({ allocations }: Store, report: AllocationReport): AllocationReport | undefined {
+function settled(store: Store, report: AllocationReport): AllocationReport | undefined {
+  const { allocations } = store;
+  if (isInterrupted(store, report)) return { ...report, clientStatus: "lost" };
   const slot = hasEnded(report.clientStatus) ? undefined : allocations.slotOf(report.id);
   if (slot === undefined || allocations.clientAt(slot) !== "lost" || !isBatchJob(allocations.jobAt(slot)))
     return report;
@@ -25,4 +28,18 @@ function settled({ allocations }: Store, report: AllocationReport): AllocationRe
     clientDescription: "The main tasks have completed",
   });
   return { ...report, clientStatus: "complete", details };
+}
+
+/**
+ * Whether a lost batch allocation is reported as `complete` only because its node obeyed a stop before it fell silent.
+ * The state machine would take that report for finished work.
+ */
+function isInterrupted(store: Store, { id, clientStatus, details }: AllocationReport): boolean {
+  const { allocations } = store;
+  const slot = clientStatus === "complete" ? allocations.slotOf(id) : undefined;
+  if (slot === undefined || allocations.clientAt(slot) !== "lost" || !isBatchJob(allocations.jobAt(slot))) return false;
+  if (allocations.desiredAt(slot) === "run" || store.controlAt(slot).desiredDescription === stopReasons.lost)
+    return false;
+  const read = decodeBinary(AllocationDetails, details);
+  return !read.ok || !hasFinishedWork(allocations.versionAt(slot), read.value.taskStates);
 }

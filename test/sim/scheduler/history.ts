@@ -28,6 +28,7 @@ export class History {
     this.#region = {
       nodes: [],
       allocs: [],
+      stopping: [],
       algorithm: this.#dice.oneOf("binpack", "spread"),
       mayEvict: !this.#dice.oneIn(3),
     };

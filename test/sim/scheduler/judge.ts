@@ -72,9 +72,18 @@ export class Judge {
     demandSame(
       "stop",
       this.#decision.stopped.map(({ slot }) => slot),
-      stopped,
+      [...stopped, ...this.#loseStopping()],
     );
     return this.#placed;
+  }
+
+  /** Returns the allocations that are lost because their node went down after their stop, and notes the new stops. */
+  #loseStopping(): ModelAlloc[] {
+    const { allocs, stopping } = this.#region;
+    const lost = stopping.filter(({ job, node }) => job.id === this.#job.id && !node.isUp);
+    const added = this.#runningBefore.filter((alloc) => alloc.node.isUp && !allocs.includes(alloc));
+    this.#region.stopping = [...stopping.filter((alloc) => !lost.includes(alloc)), ...added];
+    return lost;
   }
 
   /** Returns the groups in placement order. In an update, the groups with the fewest suitable nodes come first. */

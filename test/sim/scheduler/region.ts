@@ -3,6 +3,8 @@ export interface Region {
   readonly nodes: ModelNode[];
   /** The allocations that the servers have not stopped, oldest first. */
   allocs: ModelAlloc[];
+  /** The allocations that were stopped or evicted on a node that was up. No node of the model reports their end. */
+  stopping: ModelAlloc[];
   readonly algorithm: "binpack" | "spread";
   readonly mayEvict: boolean;
 }
