@@ -11,7 +11,7 @@ import {
   type Job,
   type Node,
 } from "#core/model";
-import { finishedWorkFinder, isBroken, isDiskAwaited, rowKey, type Store } from "#core/store";
+import { finishedWorkFinder, isBroken, isDiskAwaited, mayStillRun, rowKey, type Store } from "#core/store";
 
 /** The minimum age at which finished rows may be removed. A forced collection uses zero. */
 export interface GarbageRules {
@@ -151,6 +151,7 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
   const counts = store.allocations.countsOf(job.namespace, job.id);
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;
+  if (store.allocations.ofJob(job.namespace, job.id).some((slot) => mayStillRun(store, slot, nowMs))) return false;
   const evaluations = store.evaluationsOf(job.namespace, job.id);
   // Node evaluations that placed nothing are ignored. Every node change evaluates all sysbatch jobs, so in a busy
   // region such a job would otherwise always have a recent evaluation, and would never be collected.
@@ -186,6 +187,7 @@ function isCollectableEvaluation(
   const isNeeded = (slot: number): boolean =>
     (isDone(slot) && (job?.type === "batch" || hasNode(slot))) ||
     store.allocations.isLiveAt(slot) ||
+    mayStillRun(store, slot, nowMs) ||
     isDiskAwaited(store, slot) ||
     (job !== undefined && !job.stop && isBroken(store, slot));
   return !slots.some(isNeeded);

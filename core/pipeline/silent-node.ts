@@ -1,5 +1,5 @@
 import type { Job } from "#core/model";
-import { absenceEndMs, type Store } from "#core/store";
+import { absenceEndMs, isExclusive, isStopping, type Store } from "#core/store";
 
 /** The consequences of a node's missed heartbeats for the node and its allocations. */
 export interface Silence {
@@ -21,10 +21,11 @@ export function silenceOf(store: Store, nodeId: string, nowMs: number): Silence 
   let status: Silence["status"] = "down";
   let nextEndMs: number | undefined;
   for (const slot of allocations.ofNode(nodes.slotOf(nodeId))) {
-    const endMs = allocations.isLiveAt(slot) ? absenceEndMs(store, slot, nowMs) : undefined;
+    const isWaiting = allocations.isLiveAt(slot) || (isExclusive(store, slot) && isStopping(store, slot));
+    const endMs = isWaiting ? absenceEndMs(store, slot, nowMs) : undefined;
     if (endMs === undefined) continue;
     const { job, group } = allocations.versionAt(slot);
-    const current = store.job(job.namespace, job.id);
+    const current = store.job(job.namespace, job.id) ?? (isStopping(store, slot) ? job : undefined);
     if (endMs > nowMs) {
       nextEndMs = Math.min(endMs, nextEndMs ?? Infinity);
       if ((group.disconnect?.lostAfterNs ?? 0) > 0) status = "disconnected";

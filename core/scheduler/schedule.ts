@@ -20,6 +20,7 @@ import { canStay } from "./can-stay.ts";
 import { candidateSlots } from "./candidates.ts";
 import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
+import { type Withheld, withoutSecondCopies } from "./exclusive.ts";
 import { Fit, type FitContext, noPenalties } from "./fit.ts";
 import { placingOrder } from "./group-order.ts";
 import { withoutExhausted } from "./metric.ts";
@@ -66,6 +67,8 @@ export interface SchedulerInput {
 export interface Decision {
   readonly job: Job | null;
   readonly placed: readonly GroupPlacements[];
+  /** The new allocations that have room, but wait until their predecessors have ended. */
+  readonly withheld?: readonly Withheld[];
   readonly stopped: readonly Stop[];
   /** The slots of the old allocations that only continue because their replacements could not be placed. */
   readonly kept?: readonly number[];
@@ -115,12 +118,14 @@ export function* scheduleInSteps(
   input: SchedulerInput,
 ): Generator<undefined, Decision, undefined> {
   const { namespace, jobId } = evaluation;
-  const { store } = input;
+  const { store, nowMs, random } = input;
   const job = input.plannedJob ?? store.job(namespace, jobId) ?? null;
   const slots = store.allocations.ofJob(namespace, jobId);
-  return job === null || job.stop || (!input.plannedJob && store.rollouts.isHeld(job))
-    ? stopDecision(evaluation, input, job, slots)
-    : yield* new Scheduling(evaluation, job, slots, input).decide();
+  const decision =
+    job === null || job.stop || (!input.plannedJob && store.rollouts.isHeld(job))
+      ? stopDecision(evaluation, input, job, slots)
+      : yield* new Scheduling(evaluation, job, slots, input).decide();
+  return withoutSecondCopies(store, slots, decision, { evaluation, nowMs, newId: () => uuidFrom(random) });
 }
 
 /** Plans the evaluations that will replace allocations later. `slots` are all allocations of the job. */

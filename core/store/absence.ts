@@ -1,4 +1,4 @@
-import { hasEnded, type TaskGroup } from "#core/model";
+import { hasEnded, isSystemJob, type TaskGroup } from "#core/model";
 import type { Store } from "./store.ts";
 
 /** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
@@ -24,17 +24,46 @@ export function absenceRules({ disconnect, tasks, shutdownDelayNs }: TaskGroup):
 }
 
 /**
- * The time at which an allocation counts as lost if its node stays away, or undefined if it is lost together with its node. The
- * time counts from the moment when the allocation became unknown.
+ * Whether an allocation must have ended before another takes its place, because it has `stop_on_client_after`. This
+ * does not apply to system jobs, whose allocations are never replaced on other nodes.
+ */
+export function isExclusive({ allocations }: Store, slot: number): boolean {
+  const { job, group } = allocations.versionAt(slot);
+  return (group.disconnect?.stopOnClientAfterNs ?? null) !== null && !isSystemJob(job);
+}
+
+/** Whether an exclusive allocation has neither been reported as ended nor been away for its whole waiting time. */
+export function mayStillRun(store: Store, slot: number, nowMs: number): boolean {
+  const { allocations, nodes } = store;
+  if (!isExclusive(store, slot) || hasEnded(allocations.clientAt(slot))) return false;
+  const hasNode = nodes.at(allocations.columns.node.get(slot)) !== undefined;
+  return hasNode && (absenceEndMs(store, slot, nowMs) ?? 0) > nowMs;
+}
+
+/**
+ * The time at which an allocation counts as lost if its node stays away, or undefined if it is lost together with its
+ * node.
  */
 export function absenceEndMs(store: Store, slot: number, nowMs: number): number | undefined {
   const { allocations } = store;
   const rules = absenceRules(allocations.versionAt(slot).group);
   if (!rules) return undefined;
-  const isUnknown = allocations.clientAt(slot) === "unknown";
-  const sinceMs = isUnknown ? store.controlAt(slot).allocStates?.at(-1)?.timeMs : undefined;
+  const sinceMs = isExclusive(store, slot) ? silentSinceMs(store, slot) : unknownSinceMs(store, slot);
   // Count from now at the latest. A clock that was ahead may have recorded a time in the future.
   return Math.min(sinceMs ?? nowMs, nowMs) + rules.limitMs;
+}
+
+function unknownSinceMs(store: Store, slot: number): number | undefined {
+  return store.allocations.clientAt(slot) === "unknown" ? store.controlAt(slot).allocStates?.at(-1)?.timeMs : undefined;
+}
+
+/**
+ * A time after which the silent node of an allocation has had no answer from a server. It is rounded up, because the
+ * state keeps whole seconds.
+ */
+function silentSinceMs({ allocations, nodes }: Store, slot: number): number | undefined {
+  const node = nodes.at(allocations.columns.node.get(slot));
+  return node?.status === "down" || node?.status === "disconnected" ? (node.statusUpdatedAt + 1) * 1000 : undefined;
 }
 
 /** Whether an allocation was told to stop, and its node has not reported its end yet. */

@@ -1,7 +1,7 @@
 import { shortId } from "#core/base";
 import { hasEnded, isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
-import { dueLaunchMs, isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
+import { absenceEndMs, dueLaunchMs, isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
@@ -77,6 +77,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     emptyGroups,
     quotaWaits,
     schedulerWaits,
+    predecessorWaits,
     brokenWaits,
     deploymentWaits,
     regionWaits,
@@ -145,6 +146,23 @@ function schedulerWaits(situation: Situation): JobWait[] {
   return [
     empty(JobWait, { kind: "scheduler", message, remedy: `Let it do so at once with ${jobCommand("job eval", job)}.` }),
   ];
+}
+
+/** Names, for each group, one earlier allocation that must end before its replacement may start. */
+function predecessorWaits({ store, groups, decision, nowMs }: Situation): JobWait[] {
+  const { allocations, nodes } = store;
+  const predecessors = new Map(decision.withheld?.map(({ group, predecessor }) => [group, predecessor]));
+  return groups.flatMap(({ name }) => {
+    const slot = predecessors.get(name);
+    const node = slot === undefined ? undefined : nodes.at(allocations.columns.node.get(slot));
+    if (slot === undefined || node === undefined) return [];
+    const id = shortId(allocations.idAt(slot));
+    const message = `Allocation ${id} may still run on node ${node.name}, so \`stop_on_client_after\` holds back its replacement.`;
+    const remedy = `The replacement starts when the node reports the end of the tasks, or must have stopped them. Watch them with \`drover alloc status ${id}\`.`;
+    const isSilent = node.status === "down" || node.status === "disconnected";
+    const untilMs = isSilent ? (absenceEndMs(store, slot, nowMs) ?? null) : null;
+    return [empty(JobWait, { kind: "predecessor", group: name, message, remedy, untilMs })];
+  });
 }
 
 /** Explains allocations that have failed, or are unhealthy, and that the scheduler would not replace now. */

@@ -12,3 +12,4 @@ export { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from
 export { judge } from "./rbac-judge.ts";
 export { NativeRegion, sampleSidecar } from "./native-region.ts";
 export { deviceRequest, nodeWithDevices, sampleGpus } from "./devices.ts";
+export { disconnect, FragileRegion, onFirst, steps } from "./fragile-region.ts";

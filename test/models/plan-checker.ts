@@ -114,8 +114,8 @@ function systemFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 
 /**
  * Checks the number of allocations of a group. At most its count plus its canaries and baseline may run, apart from allocations on
- * unreachable nodes. The group must also reach its count, for which ended allocations and those that wait for room are
- * included. It may fall short only while its rollout cannot proceed.
+ * unreachable nodes. The group must also reach its count, for which ended allocations and those that wait for room or
+ * for a predecessor are included. It may fall short only while its rollout cannot proceed.
  */
 function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const { store, decision } = after;
@@ -134,7 +134,8 @@ function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   if (running > group.count + canaries)
     return [`group ${group.name} asks for ${group.count} allocations and runs ${running}`];
   const isHeld = canaries > 0 || (state && deployment?.status !== "running" && deployment?.status !== "successful");
-  const total = staying.length + coming + (decision.queued.get(group.name) ?? 0);
+  const withheld = decision.withheld?.filter((each) => each.group === group.name).length ?? 0;
+  const total = staying.length + coming + withheld + (decision.queued.get(group.name) ?? 0);
   return isHeld || total >= group.count
     ? []
     : [`group ${group.name} asks for ${group.count} allocations and gets ${total}`];

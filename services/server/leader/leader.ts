@@ -421,8 +421,8 @@ class Duties {
   }
 
   /**
-   * Handles a node that has missed its heartbeat. Allocations with a `disconnect` block may wait for the node to
-   * return. In that case, this method runs again when the next of those waiting times expires.
+   * Handles a node that has missed its heartbeat. If allocations with a `disconnect` block wait for it, this method
+   * runs again when the next waiting time expires. A new status of the node restarts that of `stop_on_client_after`.
    */
   async #lose(nodeId: string): Promise<void> {
     const store = this.#ports.store();
@@ -433,7 +433,7 @@ class Duties {
     const isNoted = node.status === "down" || node.status === silence.status;
     const written = await (isNoted ? this.#endAbsences(silence) : this.#noteSilence(node, silence));
     if (this.#heartbeats.has(nodeId)) return;
-    const { nextEndMs } = silence;
+    const nextEndMs = silence.nextEndMs ?? silenceOf(this.#ports.store(), nodeId, nowMs).nextEndMs;
     const againMs = written.ok ? nextEndMs && Math.max(TICK_MS, nextEndMs - nowMs) : LOSE_AGAIN_MS;
     if (againMs !== undefined) this.#heartbeats.renew(nodeId, this.#ports.clock.monotonicMs() + againMs);
   }

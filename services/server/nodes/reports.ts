@@ -12,7 +12,7 @@ import {
   SERVICES_PER_GROUP_MAX,
 } from "#core/model";
 import { reportBytes } from "#core/rpc";
-import { RECORD_BYTES_MAX, type Store } from "#core/store";
+import { isExclusive, isStopping, RECORD_BYTES_MAX, type Store } from "#core/store";
 import { proposeWith } from "#server/leader";
 import { withLostWorkSettled } from "./lost-work.ts";
 
@@ -131,8 +131,8 @@ async function allWritten(writes: Iterable<Promise<Result<unknown>>>): Promise<R
 
 /**
  * Creates the evaluations that reports cause. A job gets one if an allocation has just failed and may need a
- * replacement, if an allocation was unknown and may have been replaced, or if the health of an allocation lets its
- * rollout continue.
+ * replacement, if a replacement may have waited for its end, if an allocation was unknown and may have been replaced,
+ * or if the health of an allocation lets its rollout continue.
  */
 export function evaluationsAfter(
   store: Store,
@@ -162,8 +162,10 @@ function triggerOf(
 ): EvaluationTrigger | undefined {
   if (clientStatus === "failed" || clientStatus === "lost") return "alloc-failure";
   const slot = store.allocations.slotOf(id);
-  if (slot !== undefined && clientStatus === "complete" && isWantedByRestore(store, slot)) return "alloc-stop";
-  if (slot === undefined || store.allocations.clientAt(slot) !== "unknown") return undefined;
+  if (slot === undefined) return undefined;
+  const holdsBackReplacement = isExclusive(store, slot) && isStopping(store, slot);
+  if (clientStatus === "complete" && (holdsBackReplacement || isWantedByRestore(store, slot))) return "alloc-stop";
+  if (store.allocations.clientAt(slot) !== "unknown") return undefined;
   // If the node is not ready yet, a live allocation needs no evaluation now. Its job gets one when the node becomes
   // ready.
   const isLate = store.nodes.get(nodeId)?.status === "ready";
