@@ -25,7 +25,9 @@ export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   // Operators switch a node off when its drain is complete, so ephemeral disks must have left it by then.
   const isBusy = (slot: number): boolean =>
     !hasEnded(allocations.clientAt(slot)) || (!isLate && isDiskMoving(store, slot)) || hasClaims(slot);
-  const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (node.status !== "down" && isBusy(slot));
+  // A disconnected node may still return and finish its part, but the drain waits for that only until the deadline.
+  const isGone = node.status === "down" || (node.status === "disconnected" && isLate);
+  const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (!isGone && isBusy(slot));
   const left = allocations
     .ofNode(nodes.slotOf(node.id))
     .filter((slot) => isLeft(slot) && !(ignoresSystem && isSystemJob(allocations.jobAt(slot))));

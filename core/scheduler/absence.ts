@@ -1,5 +1,5 @@
 import { hasFinishedWork, isBatchJob, type TaskGroup } from "#core/model";
-import { absenceEndMs, absenceRules, readAllocation, type Store } from "#core/store";
+import { absenceEndMs, absenceRules, isMigrating, readAllocation, type Store } from "#core/store";
 
 /**
  * Says where an allocation is. It is `absent` while its node cannot be reached and its `disconnect` block still waits
@@ -37,7 +37,7 @@ export interface Reunion {
   readonly resumed: readonly number[];
   /** The originals or replacements that must stop, because their counterpart is kept. */
   readonly needless: readonly number[];
-  /** The originals that have not come back in time. */
+  /** The originals that have not come back in time, or were told to leave their node while it was away. */
   readonly lost: readonly number[];
   /** The originals that are still away. */
   readonly away: readonly number[];
@@ -72,7 +72,7 @@ export function reunite(
   for (const original of originals) {
     const place = isDone(original) ? "here" : whereaboutsOf(store, original, options.nowMs);
     const holder = byName.get(keyOf(original));
-    if (place === "lost") lost.push(original);
+    if (place === "lost" || (place === "absent" && isMigrating(store, original))) lost.push(original);
     else if (place !== "here") away.push(original);
     else if (holder === undefined || isPreferred(store, original, holder, options)) {
       byName.set(keyOf(original), original);

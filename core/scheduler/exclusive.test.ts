@@ -141,3 +141,11 @@ describe("with stop_on_client_after", () => {
     expect(waits?.[0]?.untilMs).toBeGreaterThan(nowMs);
   });
 });
+
+test("the drain of a disconnected node ends at its deadline, although an allocation has not ended", async () => {
+  const region = await cutOffBesideLostAfter();
+  await drain(region);
+  await region.pass(4);
+  expect([region.status(1), region.statuses()]).toEqual(["disconnected", ["1 stop unknown"]]);
+  expect(region.store.nodes.get(sampleNode(1).id)?.lastDrain?.status).toBe("complete");
+});
