@@ -79,6 +79,7 @@ export class SupervisorLink {
   readonly #pending = new Map<number, Pending>();
   readonly #listeners = new Map<string, RunListener>();
   #socket: Socket | undefined;
+  #spawned: SpawnedSupervisor | undefined;
   #connecting: Promise<Result<void>> | undefined;
   #discardingOthers: Promise<void> | undefined;
   #lastId = 0;
@@ -299,7 +300,9 @@ export class SupervisorLink {
       if (spawned === undefined || spawned.hasEnded) {
         // Kill any old supervisor first. With two of them, each would read only a part of the tasks' output.
         killSupervisor(this.#places);
-        spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
+        // One that is still starting has not recorded its identity yet.
+        this.#spawned?.kill();
+        spawned = this.#spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
       }
       await sleep(this.#options.timers, CONNECT_EVERY_MS);
       const reached = await this.#reach();

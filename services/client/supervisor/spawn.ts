@@ -10,6 +10,7 @@ const SIGKILL = 9;
 /** A supervisor that this agent has started. It may have exited since. */
 export interface SpawnedSupervisor {
   readonly hasEnded: boolean;
+  kill(): void;
 }
 
 /**
@@ -37,6 +38,7 @@ export function spawnSupervisor(entry: string, places: SupervisorPlaces): Spawne
     get hasEnded() {
       return hasEnded;
     },
+    kill: () => void child.kill("SIGKILL"),
   };
 }
 

@@ -305,6 +305,21 @@ test("a start that a supervisor may have received stays open while no other supe
   expect(await exitOf("open")).toEqual({ code: 3, signal: 0 });
 });
 
+test("a supervisor that takes too long to start is ended before the next one starts", async () => {
+  const [entry, pidFile] = [join(directory, "entry.cjs"), join(directory, "slow.pid")];
+  writeFileSync(entry, `require("fs").writeFileSync("${pidFile}", String(process.pid)); setTimeout(() => {}, 60_000);`);
+  link.close();
+  link = newLink(entry);
+  const listing = link.list();
+  const pid = await eventually("its pid", () => (existsSync(pidFile) && readFileSync(pidFile, "utf8")) || false);
+  speed = 1000;
+  expect((await listing).ok).toBe(false);
+  speed = 1;
+  writeFileSync(entry, `import(${JSON.stringify(SUPERVISOR)});`);
+  await eventually("the next supervisor answers", async () => (await link.list()).ok);
+  await eventually("the slow one has ended", () => identify(Number(pid)) === undefined);
+});
+
 test("a request does not time out because the agent itself was suspended", async () => {
   await start("first", "exec sleep 100");
   // Continue in the phase of the event loop after which timers run before any input is read.
