@@ -1,5 +1,4 @@
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { err, failureOf, ok, orThrow, type Result } from "#core/base";
 import { persist, restoredAt } from "#core/fsm";
@@ -10,6 +9,7 @@ import { snapshotPieces } from "#server/consensus";
 import { FileWrapper, replaceFile } from "#server/keyring";
 import { RealDisk, SEGMENT_BYTES } from "#server/log";
 import { SnapshotFolder } from "#server/snapshot";
+import { syncFolder } from "#client/state";
 import { systemClock, systemRandom } from "#cli/platform";
 import { type DataDirectory, openDataDirectory, ownUid, serverIdentity } from "./data-directory.ts";
 
@@ -51,8 +51,8 @@ export async function restoreDataDirectory(root: string, store: Store, keys: Bac
     await writeServer(orThrow(openDataDirectory(staging, {})), store, keys);
     rmSync(join(root, "server"), { recursive: true });
     renameSync(join(staging, "server"), join(root, "server"));
-    await using folder = await open(root);
-    return ok(await folder.sync());
+    syncFolder(root);
+    return ok(undefined);
   } catch (error) {
     return err("io", `data directory ${root}: ${failureOf(error).message}`, {
       hint: "make sure that the disk has room, and run the command again",
