@@ -8,6 +8,7 @@ export {
   wantsAllRegions,
 } from "./all-regions.ts";
 export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
+export { readAutopilotHealth } from "./autopilot-health.ts";
 export { launchBrowser } from "./browser.ts";
 export { chooseByName, nameTable } from "./by-name.ts";
 export { readSpecification } from "./specification.ts";

@@ -1,4 +1,3 @@
-import { failureOfResponse } from "#core/api";
 import { columns } from "#cli/render";
 import {
   type Command,
@@ -6,6 +5,7 @@ import {
   fail,
   failUsage,
   jsonAndTemplateFlags,
+  readAutopilotHealth,
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
@@ -22,15 +22,10 @@ export const command: Command = {
 
 async function run(context: Context): Promise<number> {
   if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
-  const prefix = "Error querying Autopilot health: ";
-  const answer = await context.send("GET", context.api.pathOf("autopilot.health", {}), undefined);
-  if (!answer.ok) return fail(context, prefix, answer.failure);
-  const { status, body } = answer.value;
-  // If the region is unhealthy, the status is 429, but the body still holds the report.
-  if (![200, 429].includes(status) || !body.startsWith("{"))
-    return fail(context, prefix, failureOfResponse(answer.value));
-  if (wantsFormatted(context)) return showFormatted(context, body);
-  context.io.out(healthText(JSON.parse(body) as Health));
+  const report = await readAutopilotHealth(context, context.api);
+  if (!report.ok) return fail(context, "Error querying Autopilot health: ", report.failure);
+  if (wantsFormatted(context)) return showFormatted(context, report.value);
+  context.io.out(healthText(JSON.parse(report.value) as Health));
   return 0;
 }
 

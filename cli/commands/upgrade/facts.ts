@@ -1,8 +1,8 @@
-import { type ApiClient, failureOfResponse } from "#core/api";
+import type { ApiClient } from "#core/api";
 import { ok, type Result } from "#core/base";
 import { type AgentMember, AuthorityView, Node, NodeListStub } from "#core/model";
 import type { Build, ClientFacts, RegionFacts, ServerFacts } from "#core/upgrade";
-import type { Context } from "#cli/shell";
+import { type Context, readAutopilotHealth } from "#cli/shell";
 
 /** The only release whose servers do not gossip their version. */
 const UNTAGGED_VERSION = "0.1.0";
@@ -22,7 +22,7 @@ export async function readRegion(
 ): Promise<Result<RegionFacts>> {
   const api = context.api.inRegion(region);
   const [health, clients, newestType, authority] = await Promise.all([
-    readHealth(context, api),
+    readAutopilotHealth(context, api),
     readClients(api),
     readNewestEntryType(api),
     api.read("authority.read", AuthorityView),
@@ -31,22 +31,14 @@ export async function readRegion(
   if (!clients.ok) return clients;
   if (!newestType.ok) return newestType;
   if (!authority.ok) return authority;
+  const { Servers, FailureTolerance } = JSON.parse(health.value) as Health;
   return ok({
-    servers: health.value.Servers.map((server) => serverOf(server, members)),
+    servers: Servers.map((server) => serverOf(server, members)),
     clients: clients.value,
-    failureTolerance: health.value.FailureTolerance,
+    failureTolerance: FailureTolerance,
     newestEntryType: newestType.value,
     isAuthority: authority.value.authoritativeRegion === region,
   });
-}
-
-async function readHealth({ send }: Context, api: ApiClient): Promise<Result<Health>> {
-  const answer = await send("GET", api.pathOf("autopilot.health", {}), undefined);
-  if (!answer.ok) return answer;
-  const { status, body } = answer.value;
-  // If the region is unhealthy, the status is 429, but the body still holds the report.
-  const isReport = [200, 429].includes(status) && body.startsWith("{");
-  return isReport ? ok(JSON.parse(body) as Health) : { ok: false, failure: failureOfResponse(answer.value) };
 }
 
 function serverOf(
