@@ -107,7 +107,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/client/link": ["@grpc/grpc-js"],
   "services/client/plugin": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/driver/docker": ["dockerode", "tar-stream"],
-  "services/server/http": ["fastify", "ws"],
+  "services/server/http": ["ws"],
   "services/server/sign-in": ["jose", "openid-client"],
   "cli/backup": ["age-encryption", "tar-stream"],
   "cli/shell": ["ws"],

@@ -68,9 +68,9 @@ test("a relative import that leaves its module is reported, even in a test", () 
 });
 
 test("a package in a module that does not own it is reported", () => {
-  expect(
-    rulesBroken({ "services/server/log/mod.ts": 'import "fastify";\n', "services/server/README.md": README }),
-  ).toEqual(["package"]);
+  expect(rulesBroken({ "services/server/log/mod.ts": 'import "ws";\n', "services/server/README.md": README })).toEqual([
+    "package",
+  ]);
   expect(rulesBroken({ "core/base/mod.ts": 'import "node:fs";\n' })).toEqual(["package"]);
   expect(rulesBroken({ "core/store/mod.ts": 'import "sorted-btree";\n' })).toEqual([]);
 });

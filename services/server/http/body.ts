@@ -56,6 +56,12 @@ export function refuseUpload(stream: IncomingMessage, bytesMax: number): Reply |
   return declaredBytes(stream) > bytesMax ? tooLarge(bytesMax) : undefined;
 }
 
+/** Whether a request has a body that its handler needs. The body of a GET or HEAD request is ignored. */
+export function hasBody(incoming: IncomingMessage): boolean {
+  const { method, headers } = incoming;
+  return method !== "GET" && method !== "HEAD" && (declaredBytes(incoming) > 0 || "transfer-encoding" in headers);
+}
+
 function declaredBytes({ headers }: IncomingMessage): number {
   return Number(headers["content-length"] ?? 0);
 }

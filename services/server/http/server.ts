@@ -1,7 +1,6 @@
-import type { EventEmitter } from "node:events";
-import { IncomingMessage, type Server } from "node:http";
-import { type Duplex, Readable } from "node:stream";
-import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import { type EventEmitter, once } from "node:events";
+import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
 import { unknownCaller } from "#core/acl";
 import {
   ALL_REGIONS,
@@ -23,12 +22,12 @@ import {
   routeOf,
   upgradingOnlyWebSockets,
 } from "#core/api";
-import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
+import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { Turns } from "#server/forwarding";
 import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
-import { Bodies, refuseUpload } from "./body.ts";
+import { Bodies, hasBody, refuseUpload } from "./body.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { ObservedRequest } from "./observer.ts";
@@ -40,7 +39,8 @@ import { consultAuthority } from "./regions/shared-rules.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
-import { ANSWER_PART_BYTES, cutOffStalledReader, partsOfAnswer } from "./slow-readers.ts";
+import { isShort, refuseMalformed, send } from "./send.ts";
+import { cutOffStalledReader } from "./slow-readers.ts";
 import { SlowUploads } from "./slow-uploads.ts";
 import { WebSockets } from "./websockets.ts";
 
@@ -50,6 +50,8 @@ const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 16_384;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
+const NO_BODY = Buffer.alloc(0);
+const INTERNAL = failure("internal", "internal error: see the agent's log");
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
   hint: "Drover's admission policies are written in CEL; `drover policy init` writes an example",
 });
@@ -59,32 +61,25 @@ const ACL_DISABLED = failure("bad_request", "ACL support disabled", {
 
 /** The endpoint that a request is for, and its parameters. */
 interface Target {
+  readonly kind: "target";
   readonly endpoint: EndpointName;
   readonly params: PathParams;
-  readonly url: SplitUrl;
-}
-
-/** A request that stores its own target. A `WeakMap` from requests to targets would slow down the garbage collector. */
-class RoutedMessage extends IncomingMessage {
-  target: Target | undefined;
-}
-
-function targetOf({ raw }: FastifyRequest): Target | undefined {
-  return (raw as RoutedMessage).target;
 }
 
 /** The HTTP API on one address. */
 export class HttpServer {
   readonly #ports: HttpPorts;
-  readonly #app: FastifyInstance;
+  readonly #server: Server;
   readonly #openRequests = new Set<AbortController>();
   readonly #sharedSignals = new WeakMap<Duplex, AbortSignal>();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
-  readonly #slowUploads: SlowUploads;
+  readonly #slowUploads = new SlowUploads();
   readonly #guard: Guard;
   readonly #everywhere: Everywhere;
   readonly #webSockets = new WebSockets();
+  readonly #pipelining = new Pipelining();
+  readonly #turns = new Turns(setImmediate);
   #isCurrent = false;
 
   constructor(ports: HttpPorts) {
@@ -93,17 +88,15 @@ export class HttpServer {
     this.#bodies = new Bodies(ports.timers);
     this.#guard = new Guard(ports);
     this.#everywhere = new Everywhere(ports, this.#guard);
-    this.#app = this.#build();
-    this.#slowUploads = new SlowUploads(this.#app.server);
+    this.#server = this.#build();
   }
 
   /** Resolves with the port on which the server listens. */
   async listen(host: string, port: number, tls?: { secureHttp(listener: Server): void }): Promise<Result<number>> {
-    tls?.secureHttp(this.#app.server);
+    tls?.secureHttp(this.#server);
     try {
-      // For "localhost", Fastify would open a second listener, which would not use TLS.
-      await this.#app.listen({ host: tls && host === "localhost" ? "127.0.0.1" : host, port });
-      const bound = this.#app.server.address();
+      await once(this.#server.listen(port, host === "localhost" ? "127.0.0.1" : host), "listening");
+      const bound = this.#server.address();
       return ok(typeof bound === "object" && bound !== null ? bound.port : port);
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code;
@@ -119,103 +112,93 @@ export class HttpServer {
 
   /** Accepts a connection that did not come through the listening socket. */
   connected(socket: Duplex): void {
-    this.#app.server.emit("connection", socket);
+    this.#server.emit("connection", socket);
   }
 
   /** Ends streams and blocking queries, and then closes the server. */
   async close(): Promise<void> {
     for (const request of this.#openRequests) request.abort();
     this.#webSockets.close();
-    this.#app.server.closeAllConnections();
-    await this.#app.close();
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    this.#server.closeAllConnections();
+    await closed;
   }
 
-  #build(): FastifyInstance {
-    const app = fastify({
-      http: { IncomingMessage: upgradingOnlyWebSockets(class extends RoutedMessage {}) },
+  #build(): Server {
+    const server = createServer({
+      IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
+      headersTimeout: HEADER_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
-      connectionTimeout: 0,
-      forceCloseConnections: true,
-      exposeHeadRoutes: false,
-      // The table in core/api finds the endpoint instead of Fastify, because ids in paths may contain slashes.
-      rewriteUrl: () => "/",
-      // No route has a schema. Without this option, Fastify would still load its schema compilers, which takes long.
-      schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     });
-    app.server.headersTimeout = HEADER_TIMEOUT_MS;
-    app.server.maxConnections = CONNECTIONS_MAX;
-    app.server.on("connection", (socket) => this.#connections.opened(socket));
-    app.server.on("connection", (socket) => this.#ports.observer?.connected(socket));
-    app.server.on("upgrade", (request, socket, head) => {
-      const response = this.#webSockets.adopt(request, socket, head);
-      if (response) app.routing(request, response);
+    server.maxConnections = CONNECTIONS_MAX;
+    server.on("connection", (socket) => this.#connections.opened(socket));
+    server.on("connection", (socket) => this.#ports.observer?.connected(socket));
+    server.on("request", (incoming, response) => this.#enqueue(incoming, response));
+    server.on("upgrade", (incoming, socket, head) => {
+      const response = this.#webSockets.adopt(incoming, socket, head);
+      if (response) this.#enqueue(incoming, response);
     });
-    const pipelining = new Pipelining();
-    const turns = new Turns(setImmediate);
-    app.addHook("onRequest", ({ raw: { socket } }, reply, next) =>
-      pipelining.inTurn(socket, reply.raw, () => turns.add(() => socket.destroyed || next())),
+    server.on("clientError", (error, socket) => {
+      if (!this.#slowUploads.isExempt(error, socket)) refuseMalformed(error, socket);
+    });
+    return server;
+  }
+
+  #enqueue(incoming: IncomingMessage, response: ServerResponse): void {
+    const { socket } = incoming;
+    const begin = (): void => {
+      if (!socket.destroyed) this.#serve(incoming, response).catch((error) => this.#fail(error, response));
+    };
+    this.#pipelining.inTurn(socket, response, () => this.#turns.add(begin));
+  }
+
+  async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const exchange = {
+      url: incoming.url ?? "/",
+      incoming,
+      response,
+      isWebSocket: this.#webSockets.isAskedBy(incoming),
+    };
+    const url = splitUrl(exchange.url);
+    const target = this.#route(url, exchange);
+    if (target.kind !== "target") return this.#send(target, url, exchange);
+    const body = hasBody(incoming) ? await this.#readBody(target.endpoint, incoming) : NO_BODY;
+    const observed = this.#ports.observer?.began(
+      target.endpoint,
+      incoming,
+      response,
+      Number(url.query.get("index")) > 0,
     );
-    app.addHook("onRequest", (request, reply, next) => {
-      const answer = this.#answerAtOnce(request, reply);
-      if (answer === undefined) next();
-      else this.#send(request, reply, answer).catch(next);
-    });
-    app.removeAllContentTypeParsers();
-    app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage) => {
-      const endpoint = targetOf(request)?.endpoint;
-      if (endpoint && "streamsBody" in endpoints[endpoint])
-        return Promise.resolve(refuseUpload(payload, bodyBytesMax(endpoint)));
-      return this.#bodies.read(
-        payload,
-        callerOf(request.raw.socket),
-        endpoint === undefined ? 0 : bodyBytesMax(endpoint),
-      );
-    });
-    app.setErrorHandler((error, request, reply) => this.#send(request, reply, this.#refuse(error)));
-    app.route({
-      method: ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"],
-      url: "/",
-      handler: async (request, reply) => {
-        const observed = this.#observe(request, reply);
-        const answer = await this.#handle(request, reply);
-        if (answer === "forwarded") return void reply.hijack();
-        observed?.answeredHere(answer.kind === "upgrade" ? 0 : Number(answer.headers?.["X-Nomad-Index"] ?? 0));
-        return answer.kind === "upgrade" ? this.#upgrade(request, reply, answer) : this.#send(request, reply, answer);
-      },
-    });
-    app.setNotFoundHandler((request, reply) => this.#send(request, reply, text("Invalid method", 405)));
-    return app;
+    const answer = "kind" in body ? body : await this.#handle(target, url, body, exchange);
+    if (answer === "forwarded") return;
+    observed?.answeredHere(answer.kind === "upgrade" ? 0 : Number(answer.headers?.["X-Nomad-Index"] ?? 0));
+    if (answer.kind !== "upgrade") return this.#send(answer, url, exchange);
+    if (exchange.isWebSocket) return this.#webSockets.accept(incoming, answer);
+    return this.#send(failed(failure("invalid", "websocket connection not found in context")), url, exchange);
   }
 
-  #observe(request: FastifyRequest, reply: FastifyReply): ObservedRequest | undefined {
-    const target = targetOf(request);
-    const isBlocking = Number(target?.url.query.get("index")) > 0;
-    return target && this.#ports.observer?.began(target.endpoint, request.raw, reply.raw, isBlocking);
-  }
-
-  #refuse(error: unknown): Reply {
-    const status = (error as { readonly statusCode?: number }).statusCode ?? 500;
-    if (status < 500) return text(failureOf(error).message, status);
+  /** Reports a fault of this server. If a part of the answer has been sent, only closing can tell the caller. */
+  #fail(error: unknown, response: ServerResponse): void {
     this.#ports.report(failureOf(error));
-    return failed(failure("internal", "internal error: see the agent's log"));
+    if (response.headersSent) return void response.destroy();
+    for (const name of response.getHeaderNames()) response.removeHeader(name);
+    respond(failed(INTERNAL), { pretty: false, gzip: false, extraHeaders: {} })
+      .then((outgoing) => send(outgoing, response))
+      .catch(() => response.destroy());
   }
 
-  /**
-   * Returns the reply to a request that is refused or redirected before its body is read. For any other request, it
-   * records the endpoint and returns undefined.
-   */
-  #answerAtOnce(request: FastifyRequest, reply: FastifyReply): Reply | undefined {
-    const { method, headers } = request;
-    const crowded = this.#connections.refusalOf(request.raw.socket);
+  /** Finds the endpoint of a request, or returns the reply that refuses or redirects it before its body is read. */
+  #route(url: SplitUrl, exchange: Exchange): Target | Reply {
+    const { method = "", headers, socket } = exchange.incoming;
+    const crowded = this.#connections.refusalOf(socket);
     if (crowded !== undefined) return unwelcome(crowded);
-    const foreign = refuseCaller(callerHeaders(method, headers, request.originalUrl), this.#ports.hostNames);
+    const foreign = refuseCaller(callerHeaders(method, headers, exchange.url), this.#ports.hostNames);
     if (foreign !== undefined) return unwelcome(foreign);
-    const url = splitUrl(request.originalUrl);
     if (url.rawPath.includes("//")) return redirect(url.rawPath.replace(/\/{2,}/g, "/") + url.search);
-    // These headers are set on the raw response, so that an answer that comes from the leader has them too.
+    // These headers are set now, so that an answer that comes from the leader has them too.
     for (const [name, value] of Object.entries(corsHeaders(url.path, headers, this.#ports.hostNames)))
-      reply.raw.setHeader(name, value);
+      exchange.response.setHeader(name, value);
     const preflight = preflightHeaders(method, url.path, headers);
     if (preflight) return { kind: "empty", status: 204, headers: preflight };
     const route = routeOf(method, url.rawPath);
@@ -224,10 +207,14 @@ export class HttpServer {
     if (route.kind === "enterprise" && url.path.startsWith("/v1/sentinel/")) return failed(NO_SENTINEL);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind);
     if ("needsAcl" in endpoints[route.name] && !this.#ports.aclEnabled) return failed(ACL_DISABLED);
-    if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
+    if (exchange.isWebSocket && endpoints[route.name].kind !== "websocket")
       return text(`${url.path} does not offer a WebSocket`, 400);
-    (request.raw as RoutedMessage).target = { endpoint: route.name, params: route.params, url };
-    return undefined;
+    return { kind: "target", endpoint: route.name, params: route.params };
+  }
+
+  #readBody(endpoint: EndpointName, incoming: IncomingMessage): Promise<Buffer | Reply> | Buffer | Reply {
+    if ("streamsBody" in endpoints[endpoint]) return refuseUpload(incoming, bodyBytesMax(endpoint)) ?? NO_BODY;
+    return this.#bodies.read(incoming, callerOf(incoming.socket), bodyBytesMax(endpoint));
   }
 
   #withoutEndpoint(kind: Exclude<Route["kind"], "endpoint">): Reply {
@@ -236,43 +223,39 @@ export class HttpServer {
     return text("Invalid method", 405);
   }
 
-  async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade | "forwarded"> {
-    const target = targetOf(request);
-    assert(target !== undefined, "a request without an endpoint was answered at once");
-    const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
-    if ("kind" in body) return body;
-    const { endpoint, params, url } = target;
+  #handle(
+    { endpoint, params }: Target,
+    url: SplitUrl,
+    body: Buffer,
+    exchange: Exchange,
+  ): Reply | Promise<Reply | Upgrade | "forwarded"> {
+    const { incoming, response } = exchange;
+    const { method = "", headers } = incoming;
     const parsed = readRequest({
       endpoint,
-      method: request.method,
+      method,
       params,
       query: (name) => url.query.get(name) ?? undefined,
       search: url.search,
       queryAll: (name) => url.query.getAll(name),
       body: body.toString("utf8"),
       bodyBytes: body,
-      upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
-      nodeCredentials: request.headers["x-drover-node"]?.toString(),
-      csiSecrets: request.headers[CSI_SECRETS_HEADER]?.toString(),
-      agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
-      address: callerOf(request.raw.socket),
-      requestId: requestIdOf(request.headers),
+      upload: "streamsBody" in endpoints[endpoint] ? incoming : undefined,
+      nodeCredentials: headers["x-drover-node"]?.toString(),
+      csiSecrets: headers[CSI_SECRETS_HEADER]?.toString(),
+      agentNodeId: (headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
+      address: callerOf(incoming.socket),
+      requestId: requestIdOf(headers),
       caller: unknownCaller,
-      isFromTask: TASK_HEADER in request.headers,
-      acceptsGzip: acceptsGzip(request),
-      signal: endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
-      memory: this.#memoryOf(request.raw, reply),
+      isFromTask: TASK_HEADER in headers,
+      acceptsGzip: acceptsGzip(incoming),
+      signal: endpoint === "variable.put" ? this.#sharedSignalOf(incoming) : this.#signalOf(incoming, response),
+      memory: this.#memoryOf(incoming, response),
     });
     if (!parsed.ok) return failed(parsed.failure);
-    if (parsed.value.upload) this.#slowUploads.allow(request.raw, reply.raw);
-    noteArrival(parsed.value, reply.raw, this.#ports);
-    const isWebSocket = this.#webSockets.isAskedBy(request.raw);
-    return this.#answer(parsed.value, {
-      url: request.originalUrl,
-      incoming: request.raw,
-      response: reply.raw,
-      isWebSocket,
-    });
+    if (parsed.value.upload) this.#slowUploads.allow(incoming, response);
+    noteArrival(parsed.value, response, this.#ports);
+    return this.#answer(parsed.value, exchange);
   }
 
   /** Answers a request here, or forwards it to another region, to the leader, or to the authority for the shared rules. */
@@ -362,48 +345,30 @@ export class HttpServer {
     return signal;
   }
 
-  #memoryOf(raw: IncomingMessage, reply: FastifyReply): AnswerMemory {
+  #memoryOf(raw: IncomingMessage, response: ServerResponse): AnswerMemory {
     const memory = new AnswerMemory(this.#ports.listLengths, callerOf(raw.socket));
     if (raw.socket.destroyed) memory.close();
-    else reply.raw.once("close", () => memory.close());
+    else response.once("close", () => memory.close());
     return memory;
   }
 
-  async #upgrade(request: FastifyRequest, reply: FastifyReply, upgrade: Upgrade): Promise<FastifyReply | undefined> {
-    if (!this.#webSockets.isAskedBy(request.raw))
-      return this.#send(request, reply, failed(failure("invalid", "websocket connection not found in context")));
-    reply.hijack();
-    await this.#webSockets.accept(request.raw, upgrade);
-    return undefined;
-  }
-
-  async #send(request: FastifyRequest, reply: FastifyReply, answer: Reply): Promise<FastifyReply> {
-    const url = targetOf(request)?.url ?? splitUrl(request.originalUrl);
+  async #send(answer: Reply, url: SplitUrl, { incoming, response }: Exchange): Promise<void> {
     const pretty = url.query.get("pretty");
     const outgoing = await respond(answer, {
       pretty: pretty !== null && pretty !== "0",
-      gzip: acceptsGzip(request),
+      gzip: acceptsGzip(incoming),
       extraHeaders: {
         ...(offersCors(url.path) && { Vary: "Accept-Encoding, Origin" }),
         ...this.#ports.responseHeaders,
       },
     });
-    reply.code(outgoing.status).headers(outgoing.headers);
-    const { body } = outgoing;
-    const isWhole = Buffer.isBuffer(body);
-    if (isWhole && body.length <= ANSWER_PART_BYTES) return reply.send(body);
-    if (isWhole) reply.header("Content-Length", body.length);
-    if (answer.kind !== "stream") cutOffStalledReader(reply.raw, this.#ports.timers);
-    return reply.send(Readable.from(isWhole ? partsOfAnswer(body) : body, { objectMode: false }));
+    if (answer.kind !== "stream" && !isShort(outgoing)) cutOffStalledReader(response, this.#ports.timers);
+    await send(outgoing, response);
   }
 }
 
-function acceptsGzip({ headers }: FastifyRequest): boolean {
+function acceptsGzip({ headers }: IncomingMessage): boolean {
   return (headers["accept-encoding"] ?? "").includes("gzip");
-}
-
-function noSchemas(): never {
-  throw new Error("the routes of the API have no schemas");
 }
 
 /** Refuses a request and closes its connection. */

@@ -10,7 +10,8 @@ test.each([
   ["/refused", /403 Forbidden/, true],
 ])("an upload to %s may exceed the time limit only if its response has not begun", async (path, answer, isCut) => {
   const server = createServer({ requestTimeout: 0, headersTimeout: 0, connectionsCheckingInterval: 5 });
-  const uploads = new SlowUploads(server.on("clientError", (_error, socket) => socket.destroy()));
+  const uploads = new SlowUploads();
+  server.on("clientError", (error, socket) => uploads.isExempt(error, socket) || socket.destroy());
   server.on("request", (request, response) => {
     server.requestTimeout = 1;
     uploads.allow(request, response);

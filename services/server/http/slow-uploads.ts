@@ -1,4 +1,4 @@
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 
 /**
@@ -8,13 +8,9 @@ import type { Duplex } from "node:stream";
 export class SlowUploads {
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
 
-  /** Wraps the `clientError` listeners that close the connection, so the server must already have them. */
-  constructor(server: Server) {
-    const listeners = server.listeners("clientError");
-    server.removeAllListeners("clientError").on("clientError", (error: NodeJS.ErrnoException, socket) => {
-      if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && this.#responses.get(socket)?.headersSent === false) return;
-      for (const listener of listeners) listener.call(server, error, socket);
-    });
+  /** Whether an error of a connection is only the timeout of an exempt request. */
+  isExempt({ code }: NodeJS.ErrnoException, socket: Duplex): boolean {
+    return code === "ERR_HTTP_REQUEST_TIMEOUT" && this.#responses.get(socket)?.headersSent === false;
   }
 
   /**
