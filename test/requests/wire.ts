@@ -104,7 +104,8 @@ export class Wire extends Duplex {
   #finish(body: readonly Buffer[] | undefined): void {
     const settle = this.#settle;
     this.#settle = undefined;
-    // Resolve in the next tick, when the server has completed its response. A request sent sooner would be queued.
-    if (settle) process.nextTick(settle, { status: Number(this.#head.slice(9, 12)), head: this.#head, body });
+    // As on a network, the answer arrives only after the server has completed its response. A request for a WebSocket
+    // that came sooner would close the connection.
+    if (settle) setImmediate(settle, { status: Number(this.#head.slice(9, 12)), head: this.#head, body });
   }
 }
