@@ -15,6 +15,8 @@ const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const folder = join(dist, "cli/commands");
 const SHELL = "cli/shell/mod.js";
 const AGENT = "cli/commands/agent/agent.js";
+/** A server cannot answer until this thread has opened the log. */
+const LOG_WORKER = "services/server/log/worker.js";
 
 /** The summaries that the help shows for groups of commands. */
 const groups: Readonly<Record<string, string>> = {
@@ -118,7 +120,7 @@ const unnamed = [...shared].filter((name) => !Object.hasOwn(groups, name) && !is
 if (unnamed.length > 0) throw new Error(`cli/build/main.ts: groups has no summary for ${unnamed.join(", ")}`);
 const bundled = await bundle(dist, [SHELL, ...entries.map(([, { module }]) => module)]);
 // The agent is by far the largest command, so it has files of its own that contain nothing else.
-const agent = await bundleAlone(dist, [SHELL, AGENT]);
+const agent = await bundleAlone(dist, [SHELL, AGENT], [LOG_WORKER]);
 entries.sort(([left], [right]) => (left < right ? -1 : 1));
 const table = {
   product,

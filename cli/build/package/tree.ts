@@ -7,6 +7,7 @@ const SOURCES = ["core", "services", "integrations", "cli"];
 const AS_THEY_ARE = [
   "LICENSE",
   "package.json",
+  "bin/compiled.cjs",
   "bin/help.cjs",
   "bin/package.json",
   "dist/commands.json",
@@ -40,11 +41,14 @@ function modules(): string[] {
     .map((path) => (path.endsWith(".js") ? path : join("dist", path.replace(/ts$/, "js"))));
 }
 
-/** Lists the bundles that the commands can reach. Their folder also contains those of earlier builds. */
+/**
+ * Lists the bundles that the commands can reach. Their folder also contains those of earlier builds. The saved bytecode
+ * is left out, because it is not for the version of Node in the package.
+ */
 function bundles(): string[] {
   const named = (path: string): string[] =>
     readFileSync(join(checkout, path), "utf8")
-      .match(/(?<="(?:\.|bundle)\/)[\w.-]+-[\w-]{8}\.js(?=")/g)
+      .match(/(?<="(?:\.|bundle)\/)[\w.-]+-[\w-]{8}\.c?js(?=")/g)
       ?.map((name) => `dist/bundle/${name}`) ?? [];
   const reached = new Set(named("dist/commands.json"));
   for (const path of reached) for (const next of named(path)) reached.add(next);
