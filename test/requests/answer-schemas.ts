@@ -51,6 +51,8 @@ export class AnswerSchemas {
     const response = operation.responses[status];
     if (!response || "$ref" in response) return `the document has no status ${status}`;
     if (!response.content) return text === "" ? undefined : "the document says that the answer has no body";
+    // As in Nomad, the list of an unknown type of plugins has no body, which OpenAPI cannot express.
+    if (operation["x-drover-endpoint"] === "plugins.list" && text === "") return undefined;
     const media = response.content[contentType.replace(/;.*/, "")];
     if (!media) return `the document has no content type "${contentType}"`;
     if (!media.schema) return undefined;

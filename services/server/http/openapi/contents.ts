@@ -201,7 +201,7 @@ export const contents: Readonly<Record<EndpointName, Contents | "hidden">> = {
   "claims.list": { page: model.HostVolumeClaim },
   "claim.delete": {},
   // An unknown type of plugin gets an empty answer that is not JSON.
-  "plugins.list": { answer: { list: model.CSIPluginListStub }, rawAnswer: ["application/octet-stream"] },
+  "plugins.list": { answer: { list: model.CSIPluginListStub } },
   "plugin.read": { answer: model.CSIPlugin },
   "csi.register": stored(model.CSIVolumes),
   "csi.register.list": stored(model.CSIVolumes),
