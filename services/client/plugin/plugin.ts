@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { type MessageInitShape, toJson } from "@bufbuild/protobuf";
 import { err, failureOf, messageWithHint, ok, type Result } from "#core/base";
 import { configDecoder, messagePack } from "#core/plugins";
-import type { ProcessIdentity } from "#client/process";
+import { type ProcessIdentity, trustedProgram } from "#client/process";
 import { sleep } from "#client/waiting";
 import { BasePlugin, type NomadConfigSchema, PluginType } from "#plugin-protocol/base";
 import { Driver } from "#plugin-protocol/driver";
@@ -11,7 +11,6 @@ import type { Channel } from "./channel.ts";
 import { PluginProcess } from "./process.ts";
 import { Records } from "./records.ts";
 import type { PluginContext, PluginLaunch } from "./settings.ts";
-import { trustedProgram } from "./trust.ts";
 
 const RESTART_FIRST_MS = 250;
 const RESTART_LONGEST_MS = 30_000;

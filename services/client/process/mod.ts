@@ -8,4 +8,5 @@ export { bootId, identify, isSame, type ProcessIdentity } from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";
 export { sendSignal, sendToGroup, signalNumber } from "./signals.ts";
 export { processStat, residentBytes } from "./stat.ts";
+export { trustedProgram } from "./trust.ts";
 export { findUser, groupsOf, type User } from "./users.ts";

@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { basename } from "node:path";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { parseJson } from "#core/wire";
-import { identify, sendToGroup } from "#client/process";
+import { identify, sendToGroup, trustedProgram } from "#client/process";
 
 const OUTPUT_LENGTH_MAX = 64 * 1024;
 const REASON_LENGTH_MAX = 500;
@@ -30,6 +30,11 @@ interface Run {
 
 /** Runs an external plugin, and returns the JSON object that it prints. Any other output counts as an empty object. */
 export async function callPlugin(call: PluginCall, timers: Timers): Promise<Result<Answer>> {
+  const trusted = trustedProgram(call.program);
+  if (!trusted.ok)
+    return err("invalid", `plugin ${basename(call.program)} was not run, because ${trusted.failure.message}`, {
+      hint: trusted.failure.hint,
+    });
   const { stdout, stderr, fault } = await runProgram(call, timers);
   const parsed = parseJson(stdout);
   const answer = (parsed.ok && typeof parsed.value === "object" ? (parsed.value ?? {}) : {}) as Answer;

@@ -1,6 +1,6 @@
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { err, type Logger, ok, type Result, type Timers } from "#core/base";
+import { err, type Logger, messageWithHint, ok, type Result, type Timers } from "#core/base";
 import { type HostVolume, volumePluginAttribute } from "#core/model";
 import type { VolumesConfig } from "./config.ts";
 import { mkdirPlugin } from "./mkdir.ts";
@@ -81,7 +81,7 @@ export class VolumePlugins {
       return { changeTimeMs, plugin: this.#pluginOf(program, version) };
     const reason = answer.ok
       ? 'its fingerprint must print a version, as in {"version": "1.0.0"}'
-      : answer.failure.message;
+      : messageWithHint(answer.failure);
     if (known?.changeTimeMs !== changeTimeMs) logger.log("warn", `the volume plugin ${program} is not used: ${reason}`);
     return { changeTimeMs, plugin: undefined };
   }
