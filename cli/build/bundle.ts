@@ -3,7 +3,7 @@ import { join, relative } from "node:path";
 import { build, type BuildOptions, type Plugin } from "rolldown";
 
 const { saveBytecode } = createRequire(import.meta.url)("../../../bin/compiled.cjs") as {
-  saveBytecode(file: string): void;
+  readonly saveBytecode: (file: string) => void;
 };
 
 const FOLDER = "bundle";
