@@ -30,6 +30,7 @@ import { type DataDirectory, roomHint, type ServerIdentity } from "./data-direct
 import { DiskRoom } from "./disk-room.ts";
 import { type Machine, slices } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
+import { withoutPretenuring } from "./pretenuring.ts";
 import { applyPeersFile, checkRepairable, replacementHint } from "./raft-recovery.ts";
 
 const SNAPSHOT_THRESHOLD = 8192;
@@ -69,7 +70,7 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
   const { options, directory, identity, address } = setup;
   const { logger, random } = machine;
   const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
-  const { store, snapshot } = restoreNewest(snapshots, logger);
+  const { store, snapshot } = withoutPretenuring(() => restoreNewest(snapshots, logger));
   const disk = new DiskRoom(directory.root, logger);
   // This callback is set later: the log reports to consensus, but consensus is created from the entries of the log.
   let durable: Consensus["durable"] | undefined;

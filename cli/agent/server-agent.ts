@@ -17,6 +17,7 @@ import { regionConnector } from "./federation-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
 import { answerIntroductions, type InnerLink, openInnerLink } from "./inner-link.ts";
 import { firstKeyWritten } from "./keyring-part.ts";
+import { stopPretenuring } from "./pretenuring.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
 import { openProgressive } from "./progressive-part.ts";
@@ -73,7 +74,8 @@ export async function startServerAgent(
   }
   const parts: Parts = { server: server.value, wrapping: wrapping.value, consul: machine.consul };
   const started = await startParts(options, directory, parts, machine);
-  if (!started.ok) await closeParts(options, directory, parts);
+  if (started.ok) stopPretenuring();
+  else await closeParts(options, directory, parts);
   return started;
 }
 
