@@ -86,6 +86,20 @@ describe("a blocking query", () => {
       expect(watches.size).toBe(1);
     }
   });
+
+  test("is woken once, and leaves without disturbing the others that watch its keys", () => {
+    const watches = new Watches();
+    const woken: string[] = [];
+    const park = (name: string, ...keys: string[]) => watches.park(keys, () => woken.push(name));
+    const leave = park("gone", "jobs", "nodes");
+    park("twice", "jobs", "evals", "evals");
+    leave();
+    park("later", "nodes");
+    leave();
+    expect(watches.size).toBe(2);
+    for (const key of ["evals", "jobs", "nodes"]) watches.wake(key);
+    expect([woken, watches.size]).toEqual([["twice", "later"], 0]);
+  });
 });
 
 test("an allocation is found by its id, even in upper case, and a string that is not an id finds nothing", () => {

@@ -38,7 +38,10 @@ export interface WatchedTables {
   readonly nodes: NodeTable;
 }
 
-type Wake = () => void;
+interface Waiter {
+  readonly keys: readonly WatchKey[];
+  readonly wake: () => void;
+}
 
 /**
  * Derives one kind of watch key from an allocation. `numberOf` is a cheap stand-in for the key, which lets `notify`
@@ -81,7 +84,8 @@ const allocationKeys: readonly AllocationKeys[] = [
  * state again, and registers a new waiter if its result has not changed.
  */
 export class Watches {
-  readonly #waiters = new Map<WatchKey, Set<Wake>>();
+  /** Most keys have only one waiter, which is stored without a set to save memory. */
+  readonly #waiters = new Map<WatchKey, Waiter | Set<Waiter>>();
   /** The number of keys with waiters, for each kind of key (see `kindOf`). */
   readonly #kinds = new Map<string, number>();
   #size = 0;
@@ -92,53 +96,60 @@ export class Watches {
   }
 
   /** Calls `wake` at the next change of any of `keys`. Call the returned function to cancel this. */
-  park(keys: readonly WatchKey[], wake: Wake): () => void {
-    const parked: Wake = () => {
-      leave();
-      wake();
-    };
-    const leave = (): void => {
-      if (this.#remove(keys, parked)) this.#size--;
-    };
-    for (const key of keys) {
-      const waiters = this.#waiters.get(key);
-      if (waiters) waiters.add(parked);
-      else {
-        this.#waiters.set(key, new Set([parked]));
-        this.#countKind(key, 1);
-      }
-    }
+  park(keys: readonly WatchKey[], wake: () => void): () => void {
+    const waiter = { keys, wake };
+    for (const key of keys) this.#add(key, waiter);
     this.#size++;
-    return leave;
+    return this.#leave.bind(this, waiter);
   }
 
   notify(changes: ChangeSet, tables: WatchedTables): void {
-    if (this.#size === 0) return;
-    const woken = new Set<Wake>();
-    for (const key of this.#keysOf(changes, tables)) for (const wake of this.#waiters.get(key) ?? []) woken.add(wake);
-    for (const wake of woken) wake();
+    if (this.#size > 0) this.#wakeAll(this.#keysOf(changes, tables));
   }
 
   /** Wakes the waiters of a key although the state has not changed. */
   wake(key: WatchKey): void {
-    for (const wake of new Set(this.#waiters.get(key))) wake();
+    this.#wakeAll([key]);
   }
 
   /** Wakes every waiter, because a snapshot has replaced the whole state. */
   notifyAll(): void {
-    for (const wake of new Set([...this.#waiters.values()].flatMap((waiters) => [...waiters]))) wake();
+    this.#wakeAll(this.#waiters.keys());
   }
 
-  #remove(keys: readonly WatchKey[], wake: Wake): boolean {
-    let wasParked = false;
+  #wakeAll(keys: Iterable<WatchKey>): void {
+    const woken = new Set<Waiter>();
     for (const key of keys) {
-      const waiters = this.#waiters.get(key);
-      if (waiters?.delete(wake)) wasParked = true;
-      if (waiters?.size !== 0) continue;
-      this.#waiters.delete(key);
-      this.#countKind(key, -1);
+      const known = this.#waiters.get(key);
+      if (known instanceof Set) for (const waiter of known) woken.add(waiter);
+      else if (known) woken.add(known);
     }
-    return wasParked;
+    for (const waiter of woken) {
+      this.#leave(waiter);
+      waiter.wake();
+    }
+  }
+
+  #add(key: WatchKey, waiter: Waiter): void {
+    const known = this.#waiters.get(key);
+    if (known instanceof Set) known.add(waiter);
+    else this.#waiters.set(key, known ? new Set([known, waiter]) : waiter);
+    if (!known) this.#countKind(key, 1);
+  }
+
+  #leave(waiter: Waiter): void {
+    let wasParked = false;
+    for (const key of waiter.keys) wasParked = this.#remove(key, waiter) || wasParked;
+    if (wasParked) this.#size--;
+  }
+
+  #remove(key: WatchKey, waiter: Waiter): boolean {
+    const known = this.#waiters.get(key);
+    const isFound = known instanceof Set ? known.delete(waiter) : known === waiter;
+    if (!isFound || (known instanceof Set && known.size > 0)) return isFound;
+    this.#waiters.delete(key);
+    this.#countKind(key, -1);
+    return true;
   }
 
   #countKind(key: WatchKey, change: 1 | -1): void {
