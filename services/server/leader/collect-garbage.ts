@@ -5,7 +5,7 @@ import { findGarbage, type Garbage, type GarbageRules } from "#core/pipeline";
 import { rowKey, type Store } from "#core/store";
 
 /** The maximum time that the search runs in one turn of the event loop. */
-const SLICE_MS = 5;
+const SLICE_MS = 2;
 /** The maximum number of rows that one log entry removes, because an entry is applied without yielding. */
 const IDS_PER_ENTRY = 250;
 /**
