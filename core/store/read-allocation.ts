@@ -61,17 +61,21 @@ export function readAllocation(store: Store, slot: number): StoredAllocation {
 
 const blankTransition = empty(DesiredTransition);
 
-/** Creates the short form of an allocation, in about a tenth of the time that `readAllocation` takes. */
+/**
+ * Creates the short form of an allocation, in about a tenth of the time that `readAllocation` takes. Most of that time
+ * goes into decoding the node's report, which is skipped if neither its task states nor its description are wanted.
+ */
 export function readAllocationStub(
   store: Store,
   slot: number,
-  options: { readonly resources: boolean; readonly taskStates: boolean },
+  options: { readonly resources: boolean; readonly taskStates: boolean; readonly description?: boolean },
 ): AllocListStub {
   const { allocations, nodes } = store;
   const { columns, bytes } = allocations;
   const { job, group } = allocations.versionAt(slot);
   const control = store.controlAt(slot);
-  const details = detailsOf(bytes.get(columns.details.get(slot)));
+  const needsReport = options.taskStates || options.description !== false;
+  const details = needsReport ? detailsOf(bytes.get(columns.details.get(slot))) : undefined;
   const placement = placementOf(bytes.get(columns.own.get(slot)));
   const nodeSlot = columns.node.get(slot);
   return {

@@ -52,12 +52,14 @@ export function slotsFromToken(store: Store, slots: readonly number[], request: 
   return start.ok ? ok(store.allocations.created.among(slots, start.value)) : start;
 }
 
-/**
- * Filters allocations. It builds the full allocation only if the expression uses a field that the stub does not have.
- */
+/** Filters allocations. It builds only those parts of an allocation that the expression uses. */
 const filter = filterOn(Allocation, (slot: number, store, fields): Partial<Allocation> => {
-  const isShort = [...fields].every((name) => AllocListStub.field(name) !== undefined);
-  return isShort ? readAllocationStub(store, slot, { resources: true, taskStates: true }) : withJob(store, slot);
+  if ([...fields].some((name) => AllocListStub.field(name) === undefined)) return withJob(store, slot);
+  return readAllocationStub(store, slot, {
+    resources: fields.has("allocatedResources"),
+    taskStates: fields.has("taskStates"),
+    description: fields.has("clientDescription"),
+  });
 });
 
 const list = withFlags(flagsOf, (request, ports, flags) =>
