@@ -8,6 +8,7 @@ import { type ClientsPort, type HttpPorts, listLengthQuota, Wakeups, YieldQueue 
 import type { NodeStreams } from "#server/rpc";
 import { RequestMeter } from "#server/telemetry";
 import { openDiagnosis } from "./diagnosis-part.ts";
+import { slices } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
@@ -94,7 +95,7 @@ function readerPorts(options: AgentOptions): Pick<HttpPorts, "parked" | "listLen
   return {
     parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
     listLengths: listLengthQuota(),
-    yieldQueue: new YieldQueue(),
+    yieldQueue: new YieldQueue(slices.add),
     wakeups: new Wakeups(),
   };
 }

@@ -1,5 +1,5 @@
 import { randomBytes, randomInt } from "node:crypto";
-import type { Clock, Random, Timers } from "#core/base";
+import type { Clock, Random, TimerHandle, Timers } from "#core/base";
 
 /** The clock of the machine. */
 export const systemClock: Clock = {
@@ -7,14 +7,22 @@ export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
 };
 
-export const systemTimers: Timers = {
-  after(delayMs, run) {
+/** This is a class, because a server holds a timer for each blocking query, and a closure would take more memory. */
+class SystemTimer implements TimerHandle {
+  readonly #timeout: NodeJS.Timeout;
+
+  constructor(delayMs: number, run: () => void) {
     // The delay of setTimeout must fit in 31 bits. A longer timer fires early, so its owner has to check the time and
     // wait again.
-    const handle = setTimeout(run, Math.min(delayMs, 2 ** 31 - 1));
-    return { cancel: () => clearTimeout(handle) };
-  },
-};
+    this.#timeout = setTimeout(run, Math.min(delayMs, 2 ** 31 - 1));
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timeout);
+  }
+}
+
+export const systemTimers: Timers = { after: (delayMs, run) => new SystemTimer(delayMs, run) };
 
 /** The random number generator of the machine. */
 export const systemRandom: Random = {

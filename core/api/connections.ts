@@ -8,7 +8,7 @@ const TOLD_MAX = 16;
 export interface CallerSocket {
   readonly remoteAddress?: string | undefined;
   destroy(): unknown;
-  once(event: "close", listener: () => void): unknown;
+  on(event: "close", listener: () => void): unknown;
 }
 
 /** Counts the open connections from each address and refuses those beyond a limit. */
@@ -27,7 +27,7 @@ export class Connections {
     const caller = callerOf(socket);
     if (!this.#quota.take(caller)) return void socket.destroy();
     if (this.#quota.held(caller) > this.#max) this.#refused.add(socket);
-    socket.once("close", () => this.#quota.release(caller));
+    socket.on("close", () => this.#quota.release(caller));
   }
 
   /** Returns the reason to refuse every request on this connection, or undefined if it is within the limit. */

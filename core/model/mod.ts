@@ -427,7 +427,7 @@ export {
   type HostMemoryStatsDraft,
   type HostStatsDraft,
 } from "./host-stats.ts";
-export { JobStatusesJob } from "./job-statuses.ts";
+export { JobStatusesAlloc, JobStatusesJob } from "./job-statuses.ts";
 export {
   GroupExplanation,
   JobExplanation,

@@ -27,7 +27,7 @@ export async function askAllocation(
   ports: HttpPorts,
 ): Promise<Result<NodeAnswer>> {
   const nodeId = nodeOfAllocation(allocIdOf(request), ports);
-  return nodeId.ok ? ports.clients.ask(nodeId.value, nodeRequest, request.signal) : nodeId;
+  return nodeId.ok ? ports.clients.ask(nodeId.value, nodeRequest, request.cancellation.signal) : nodeId;
 }
 
 /** Reads the whole answer of a node. An answer for a caller of the API counts against `memory`. */

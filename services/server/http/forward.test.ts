@@ -2,6 +2,7 @@ import { Duplex, PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
 import { bringToLeader, type Exchange } from "./forward.ts";
+import { Cancellation } from "./cancellation.ts";
 import type { HttpPorts } from "./ports.ts";
 import type { ApiRequest } from "./request.ts";
 
@@ -15,7 +16,7 @@ test.each([
     relays.push(relay);
     return ok(relay);
   };
-  const request = { endpoint, method, signal: new AbortController().signal, bodyBytes: Buffer.alloc(0) };
+  const request = { endpoint, method, cancellation: new Cancellation(), bodyBytes: Buffer.alloc(0) };
   const exchange = { url: "/", incoming: { headers: {} }, response: new PassThrough() };
   const result = await bringToLeader(
     request as unknown as ApiRequest,

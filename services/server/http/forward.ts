@@ -57,7 +57,7 @@ export async function bringToLeader(
 ): Promise<Result<"here" | "forwarded">> {
   const attempts = hasEffect(request) ? 1 : READ_ATTEMPTS_MAX;
   for (let attempt = 0; attempt < attempts; attempt++) {
-    const reached = await route.reach("http", request.address, () => !request.signal.aborted);
+    const reached = await route.reach("http", request.address, () => !request.cancellation.isCancelled);
     if (!reached.ok) return reached;
     if (reached.value === "here") return ok("here");
     if ((await forward(request, exchange, socketOn(reached.value))) !== undefined) return ok("forwarded");
@@ -71,10 +71,10 @@ export async function bringToLeader(
  */
 export function forward(request: ApiRequest, exchange: Exchange, server: Duplex): Promise<number | undefined> {
   const { url: path, incoming, response } = exchange;
-  const { method, signal, bodyBytes } = request;
+  const { method, cancellation, bodyBytes } = request;
   return new Promise((resolve) => {
     const headers = headersOf(request, exchange);
-    const sent = httpRequest({ createConnection: () => server, method, path, headers, signal });
+    const sent = httpRequest({ createConnection: () => server, method, path, headers, signal: cancellation.signal });
     const hangUp = (): void => void server.destroy();
     response.once("close", hangUp);
     sent.on("error", () => {

@@ -1,10 +1,12 @@
 import { err, ok, type Result } from "#core/base";
 import type { AnswerMemory } from "./answer-memory.ts";
+import type { Cancellation } from "./cancellation.ts";
 
-/** The time for which a list is encoded before other requests get their turn. */
-const SLICE_MS = 3;
+/** The time for which a list is searched, encoded or sent before other requests get their turn. */
+export const SLICE_MS = 2;
 /** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
+const HUNG_UP = err("cancelled", "the caller has hung up");
 
 /** The items of a list, each of them as JSON. */
 export interface EncodedList {
@@ -14,7 +16,8 @@ export interface EncodedList {
 }
 
 export interface ListOptions<R> {
-  readonly encode: (row: R) => string;
+  /** Returns the JSON of a row. A row that may be large is returned in pieces, between which the work can pause. */
+  readonly encode: (row: R) => string | Generator<string>;
   readonly yieldQueue: YieldQueue;
   /** The memory quota against which the encoded items count until the answer has been sent. */
   readonly memory: AnswerMemory;
@@ -24,7 +27,7 @@ export interface ListOptions<R> {
   readonly perPage?: number;
   readonly token?: (row: R) => string;
   /** Stops the work when the caller hangs up. */
-  readonly signal?: AbortSignal;
+  readonly cancellation?: Cancellation;
 }
 
 /**
@@ -32,36 +35,57 @@ export interface ListOptions<R> {
  * have 100,000 rows, so this takes as many turns of the event loop as it needs. The state may change in between.
  */
 export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>): Promise<Result<EncodedList>> {
-  const { encode, yieldQueue, memory, isShown, perPage = 0, token, signal } = options;
+  const { encode, yieldQueue, memory, isShown, perPage = 0, token, cancellation } = options;
   const items: string[] = [];
   let length = 0;
   let endMs = performance.now() + SLICE_MS;
+  const pause = async (): Promise<boolean> => {
+    await yieldQueue.next();
+    endMs = performance.now() + SLICE_MS;
+    return !cancellation?.isCancelled;
+  };
   for (const row of rows) {
     const shown = isShown?.(row);
     if (shown?.ok === false) return shown;
     if (shown?.value !== false) {
       if (perPage > 0 && items.length === perPage) return ok({ items, nextToken: token?.(row) });
-      const text = encode(row);
+      const encoded = encode(row);
+      let text = "";
+      for (const piece of typeof encoded === "string" ? [encoded] : encoded) {
+        text += flattened(piece);
+        if (performance.now() >= endMs && !(await pause())) return HUNG_UP;
+      }
       items.push(text);
       length += text.length;
       if (length > LENGTH_MAX) return tooLong();
       if (!memory.take(text.length)) return tooManyLists();
     }
-    if (performance.now() < endMs) continue;
-    await yieldQueue.next();
-    if (signal?.aborted) return err("cancelled", "the caller has hung up");
-    endMs = performance.now() + SLICE_MS;
+    if (performance.now() >= endMs && !(await pause())) return HUNG_UP;
   }
   return ok({ items });
 }
 
+/**
+ * Makes V8 store a string in one piece, which it does when it counts the bytes. A string that was built with `+` is a
+ * tree of its parts until then. The tree is several times as large, and the garbage collector copies each of its nodes.
+ */
+function flattened(text: string): string {
+  Buffer.byteLength(text);
+  return text;
+}
+
 /** Lets long lists take turns on the event loop. However many lists are waiting, only one continues in each turn. */
 export class YieldQueue {
+  readonly #nextTurn: (run: () => void) => void;
   #last: Promise<void> = Promise.resolve();
+
+  constructor(nextTurn: (run: () => void) => void = setImmediate) {
+    this.#nextTurn = nextTurn;
+  }
 
   /** Resolves in a later turn of the event loop. */
   next(): Promise<void> {
-    this.#last = this.#last.then(() => new Promise((resolve) => setImmediate(resolve)));
+    this.#last = this.#last.then(() => new Promise((resolve) => this.#nextTurn(resolve)));
     return this.#last;
   }
 }

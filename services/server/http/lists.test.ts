@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallerQuota } from "#core/api";
 import { Prng } from "#core/base";
-import { type Job, PeriodicConfig, StoredVariable } from "#core/model";
+import { AllocationDetails, type Job, PeriodicConfig, StoredVariable, TaskState } from "#core/model";
 import { empty } from "#core/schema";
 import { rowKey, uuidWordsAt, Watches } from "#core/store";
-import { indentJson } from "#core/wire";
+import { encodeBinary, indentJson } from "#core/wire";
 import { realTimers } from "#test/clients";
 import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { YieldQueue } from "./json-list.ts";
@@ -49,6 +49,7 @@ function copyAllocations(count: number, jobId: string): void {
 }
 
 const lengths = new CallerQuota(LENGTH_MAX);
+const parked = new CallerQuota(10);
 const watches = new Watches();
 const server = new HttpServer({
   state: {
@@ -63,7 +64,7 @@ const server = new HttpServer({
   sharedRules: { authority: { authoritativeRegion: "global" } },
   hostNames: { own: [], allowed: [] },
   connectionsPerAddress: 0,
-  parked: new CallerQuota(10),
+  parked,
   listLengths: lengths,
   yieldQueue: new YieldQueue(),
   wakeups: new Wakeups(),
@@ -208,6 +209,49 @@ test("a filter may use fields that the list does not show", async () => {
   expect((await list(`allocations?per_page=3&filter=${filter}`)).ids).toHaveLength(3);
   const answer = await fetch(`http://127.0.0.1:${port}/v1/allocations?filter=Colour==red`);
   expect(answer.status).toBe(400);
+});
+
+test("a filter decodes a node's report only if it asks about it", async () => {
+  const [slot] = region.slots("other") as [number];
+  const details = empty(AllocationDetails, {
+    clientDescription: "out of luck",
+    taskStates: { main: empty(TaskState, { state: "dead" }) },
+  });
+  store.begin(store.lastIndex + 1);
+  store.allocations.setPart("details", slot, encodeBinary(AllocationDetails, details));
+  store.finish();
+  const read = vi.spyOn(store.allocations.columns.details, "get");
+  const found = async (filter: string) =>
+    (await list(`job/other/allocations?filter=${encodeURIComponent(filter)}`)).ids;
+  expect(await found('ClientStatus == "failed"')).toEqual([]);
+  expect(read).not.toHaveBeenCalled();
+  for (const filter of ['ClientDescription == "out of luck"', '"main" in TaskStates'])
+    expect(await found(filter)).toEqual([store.allocations.idAt(slot)]);
+  expect(await found("AllocatedResources.Tasks is not empty")).toHaveLength(region.slots("other").length);
+});
+
+test("the status of a large job is encoded in several turns, without the allocations that are removed meanwhile", async () => {
+  const removed = region.slots("web").at(-1) as number;
+  const slots = touched();
+  const body = JSON.stringify({ Jobs: [{ ID: "web" }] });
+  const answer = fetch(`http://127.0.0.1:${port}/v1/jobs/statuses`, { method: "POST", body });
+  await vi.waitUntil(() => slots.size > 0, { interval: 1 });
+  vi.restoreAllMocks();
+  store.begin(store.lastIndex + 1);
+  store.deleteAllocation(removed);
+  store.finish();
+  const [status] = (await (await answer).json()) as { Allocs: { ID: string }[] }[];
+  const ids = region.slots("web").map((slot) => store.allocations.idAt(slot));
+  expect(status?.Allocs.map(({ ID }) => ID).join()).toBe(ids.join());
+});
+
+test("a blocking query ends when its caller hangs up", async () => {
+  const caller = new AbortController();
+  const answer = fetch(`http://127.0.0.1:${port}/v1/var/idle?index=1000000`, { signal: caller.signal });
+  await vi.waitUntil(() => watches.size === 1);
+  caller.abort();
+  await expect(answer).rejects.toThrow();
+  await vi.waitUntil(() => watches.size === 0 && parked.held("127.0.0.1") === 0);
 });
 
 test("the statuses of jobs are paginated even if all jobs changed at once", async () => {

@@ -1,5 +1,6 @@
 import { type Failure, failure, ok, type Result, type TimerHandle } from "#core/base";
-import { type Store, watchedTable, type Watches, type WatchKey } from "#core/store";
+import { type Store, watchedTable, type WatchKey } from "#core/store";
+import type { Cancellable } from "./cancellation.ts";
 import type { EncodedList } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, type Headers, json, type Reply, text } from "./reply.ts";
@@ -33,30 +34,17 @@ export interface Query {
 }
 
 /** Answers a query. If the request names an index, waits until the answer has a higher one or the waiting time is over. */
-export async function answer(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
+export function answer(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
   const { minIndex } = request.options;
   const found = findVisible(query, request, ports);
-  if (!found.ok) return failed(found.failure);
-  if (minIndex === 0 || (found.value.isNew ?? found.value.index > minIndex)) return reply(found.value, ports);
-  if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
-  return answerLater(query, request, ports);
+  if (!found.ok) return Promise.resolve(failed(found.failure));
+  if (minIndex === 0 || isNewTo(request, found.value)) return reply(found.value, ports);
+  if (!ports.parked.take(request.address)) return Promise.resolve(failed(tooManyParked(ports.parked.each)));
+  return new Promise((resolve) => new Wait(query, request, ports, resolve).begin());
 }
 
-async function answerLater(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
-  const wait = new Wait(request, ports);
-  try {
-    for (;;) {
-      await wait.forChange(query.watch);
-      const audience = await ports.wakeups.turnOf(request, query.isSameForAll);
-      const found = findVisible(query, request, ports);
-      if (!found.ok) return failed(found.failure);
-      if ((found.value.isNew ?? found.value.index > request.options.minIndex) || wait.isOver)
-        return await sharedReply(audience, found.value, query, request, ports);
-    }
-  } finally {
-    wait.stop();
-    ports.parked.release(request.address);
-  }
+function isNewTo({ options }: ApiRequest, { isNew, index }: Found): boolean {
+  return isNew ?? index > options.minIndex;
 }
 
 /**
@@ -113,47 +101,70 @@ function jittered(waitMs: number, request: ApiRequest): number {
   return waitMs + (request.options.minIndex % 16) * (waitMs / 256);
 }
 
-/** The wait of a blocking query. It is over when its time has passed or its caller has hung up. */
-class Wait {
-  isOver: boolean;
-  readonly #signal: AbortSignal;
-  readonly #watches: Watches;
-  readonly #timer: TimerHandle;
-  readonly #forgetTerm: (() => void) | undefined;
-  #wake: (() => void) | undefined;
+/**
+ * The wait of a blocking query. It is over when its time has passed or its caller has hung up. Tens of thousands of
+ * queries may wait at once, so this is one object instead of a suspended function with its promises.
+ */
+class Wait implements Cancellable {
+  readonly #query: Query;
+  readonly #request: ApiRequest;
+  readonly #ports: HttpPorts;
+  readonly #resolve: (reply: Reply | Promise<Reply>) => void;
+  #isOver = false;
+  #timer: TimerHandle | undefined;
+  #forgetTerm: (() => void) | undefined;
+  /** Stops watching the state. It is undefined once the query has been woken. */
   #leave: (() => void) | undefined;
 
-  constructor(request: ApiRequest, { state, timers, route }: HttpPorts) {
-    this.#signal = request.signal;
-    this.#watches = state.watches;
-    this.isOver = request.signal.aborted;
-    this.#timer = timers.after(jittered(request.options.waitMs, request), this.#end);
+  constructor(query: Query, request: ApiRequest, ports: HttpPorts, resolve: (reply: Reply | Promise<Reply>) => void) {
+    this.#query = query;
+    this.#request = request;
+    this.#ports = ports;
+    this.#resolve = resolve;
+  }
+
+  begin(): void {
+    const { options, cancellation } = this.#request;
+    const end = this.cancel.bind(this);
+    this.#timer = this.#ports.timers.after(jittered(options.waitMs, this.#request), end);
     // End the wait when this server stops leading, so that the caller asks again. A former leader may be cut off and
     // see no more changes.
-    this.#forgetTerm = request.options.allowStale ? undefined : route.atEndOfTerm(this.#end);
-    request.signal.addEventListener("abort", this.#end);
+    this.#forgetTerm = options.allowStale ? undefined : this.#ports.route.atEndOfTerm(end);
+    this.#park();
+    cancellation.include(this);
   }
 
-  /** Resolves when one of the keys changes or the wait is over. */
-  forChange(watch: readonly WatchKey[]): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve;
-      if (this.isOver) resolve();
-      else this.#leave = this.#watches.park(watch, resolve);
-    });
+  cancel(): void {
+    this.#isOver = true;
+    if (this.#leave) this.#wake();
   }
 
-  stop(): void {
-    this.#timer.cancel();
-    this.#forgetTerm?.();
-    this.#signal.removeEventListener("abort", this.#end);
+  #park(): void {
+    this.#leave = this.#ports.state.watches.park(this.#query.watch, this.#wake.bind(this));
   }
 
-  readonly #end = (): void => {
-    this.isOver = true;
+  #wake(): void {
     this.#leave?.();
-    this.#wake?.();
-  };
+    this.#leave = undefined;
+    this.#lookAgain().catch((error: unknown) => this.#finish(Promise.reject(error)));
+  }
+
+  async #lookAgain(): Promise<void> {
+    const [query, request, ports] = [this.#query, this.#request, this.#ports];
+    // A query is woken while an entry is being applied. This also defers its work until that has finished.
+    const audience = await ports.wakeups.turnOf(request, query.isSameForAll);
+    const found = findVisible(query, request, ports);
+    if (!found.ok) return this.#finish(failed(found.failure));
+    if (!this.#isOver && !isNewTo(request, found.value)) return this.#park();
+    this.#finish(await sharedReply(audience, found.value, query, request, ports));
+  }
+
+  #finish(reply: Reply | Promise<Reply>): void {
+    this.#timer?.cancel();
+    this.#forgetTerm?.();
+    this.#ports.parked.release(this.#request.address);
+    this.#resolve(reply);
+  }
 }
 
 async function reply(found: Found, ports: HttpPorts): Promise<Reply> {

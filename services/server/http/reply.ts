@@ -29,6 +29,8 @@ export interface Upgrade {
   readonly serve: (socket: WebSocket) => void;
 }
 
+export type Answer = Reply | Upgrade;
+
 export type Headers = Readonly<Record<string, string>>;
 
 export function json(text: string, headers?: Headers): Reply {

@@ -6,6 +6,7 @@ import { type EndpointName, parseQueryOptions, type PathParams, type QueryOption
 import type { Struct } from "#core/schema";
 import { decodeJson, hasMoreJsonValues, parseJson } from "#core/wire";
 import type { AnswerMemory } from "./answer-memory.ts";
+import type { Cancellation } from "./cancellation.ts";
 
 /** A request for a known endpoint. */
 export interface ApiRequest {
@@ -47,8 +48,8 @@ export interface ApiRequest {
    * no client.
    */
   readonly agentNodeId?: string | undefined;
-  /** Aborts when the caller hangs up or the server stops. */
-  readonly signal: AbortSignal;
+  /** Is cancelled when the caller hangs up or the server stops. */
+  readonly cancellation: Cancellation;
   /** The memory that a list or the answer of a node uses. */
   readonly memory: AnswerMemory;
 }

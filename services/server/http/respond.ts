@@ -1,7 +1,9 @@
 import { Readable } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createGzip, gzip } from "node:zlib";
 import { indentJson } from "#core/wire";
+import { SLICE_MS } from "./json-list.ts";
 import type { Reply } from "./reply.ts";
 
 const TEXT = "text/plain; charset=utf-8";
@@ -66,7 +68,7 @@ function respondList(
   // `bodies`, where it would be stored as the unindented form.
   const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
   if (second.done) return respond(short, { ...options, pretty: false });
-  const body = Readable.from(joined([first, second.value], parts), { objectMode: false });
+  const body = Readable.from(paced([first, second.value], parts), { objectMode: false });
   const common = { "Content-Type": "application/json", ...headers };
   if (!options.gzip) return { status: 200, headers: common, body };
   return {
@@ -76,9 +78,16 @@ function respondList(
   };
 }
 
-function* joined(first: readonly string[], rest: Iterable<string>): Generator<string> {
+/** Pauses between slices of parts. A connection would otherwise take megabytes in one turn if its reader is fast. */
+async function* paced(first: readonly string[], rest: Iterable<string>): AsyncGenerator<string> {
+  let endMs = performance.now() + SLICE_MS;
   yield* first;
-  yield* rest;
+  for (const part of rest) {
+    yield part;
+    if (performance.now() < endMs) continue;
+    await nextTurn();
+    endMs = performance.now() + SLICE_MS;
+  }
 }
 
 /** Returns the JSON of a list in parts. Each item is indented separately. */

@@ -1,4 +1,4 @@
-import { type EventEmitter, once } from "node:events";
+import { once } from "node:events";
 import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { unknownCaller } from "#core/acl";
@@ -28,19 +28,22 @@ import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from ".
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies, hasBody, refuseUpload } from "./body.ts";
+import { Cancellation } from "./cancellation.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
+import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf, needsLargeJob } from "./regions/destination.ts";
 import { Everywhere, prepareEverywhere } from "./regions/everywhere.ts";
 import { bringToRegion, noteArrival } from "./regions/forward.ts";
 import { consultAuthority } from "./regions/shared-rules.ts";
-import { failed, type Reply, text, type Upgrade } from "./reply.ts";
+import { type Answer, failed, type Reply, text } from "./reply.ts";
 import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
 import { isShort, refuseMalformed, send } from "./send.ts";
 import { cutOffStalledReader } from "./slow-readers.ts";
 import { SlowUploads } from "./slow-uploads.ts";
+import { parametersOf, type SplitUrl, splitUrl } from "./url.ts";
 import { WebSockets } from "./websockets.ts";
 
 const HEADER_TIMEOUT_MS = 5000;
@@ -58,6 +61,8 @@ const ACL_DISABLED = failure("bad_request", "ACL support disabled", {
   hint: "set acl { enabled = true } in the configuration of the agents, or start them with -acl-enabled",
 });
 
+type Outcome = Answer | "forwarded";
+
 /** The endpoint that a request is for, and its parameters. */
 interface Target {
   readonly kind: "target";
@@ -69,8 +74,7 @@ interface Target {
 export class HttpServer {
   readonly #ports: HttpPorts;
   readonly #server: Server;
-  readonly #openRequests = new Set<AbortController>();
-  readonly #sharedSignals = new WeakMap<Duplex, AbortSignal>();
+  readonly #openRequests = new Set<Cancellation>();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
   readonly #slowUploads = new SlowUploads();
@@ -116,7 +120,7 @@ export class HttpServer {
 
   /** Ends streams and blocking queries, and then closes the server. */
   async close(): Promise<void> {
-    for (const request of this.#openRequests) request.abort();
+    for (const request of this.#openRequests) request.cancel();
     this.#webSockets.close();
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.#server.closeAllConnections();
@@ -161,20 +165,28 @@ export class HttpServer {
     };
     const url = splitUrl(exchange.url);
     const target = this.#route(url, exchange);
-    if (target.kind !== "target") return this.#send(target, url, exchange);
+    if (target.kind !== "target") return this.#send(target, exchange);
     const body = hasBody(incoming) ? await this.#readBody(target.endpoint, incoming) : NO_BODY;
-    const observed = this.#ports.observer?.began(
-      target.endpoint,
-      incoming,
-      response,
-      Number(url.query.get("index")) > 0,
+    const isBlocking = Number(parametersOf(url.search).get("index")) > 0;
+    const observed = this.#ports.observer?.began(target.endpoint, incoming, response, isBlocking);
+    const request = "kind" in body ? body : this.#read(target, url, body, exchange);
+    if ("kind" in request) return this.#deliver(request, exchange, observed);
+    const credentials = credentialsOf(incoming.headers);
+    const early = await this.#prepare(request, credentials, exchange);
+    if (early === "forwarded") return;
+    // The handler is not awaited, because this function would then stay in memory for as long as a query blocks.
+    const fail = (error: unknown): void => this.#fail(error, exchange.response);
+    Promise.resolve(early ?? this.#guard.answer(request, credentials, response)).then(
+      (answer) => this.#deliver(answer, exchange, observed).catch(fail),
+      fail,
     );
-    const answer = "kind" in body ? body : await this.#handle(target, url, body, exchange);
-    if (answer === "forwarded") return;
+  }
+
+  async #deliver(answer: Answer, exchange: Exchange, observed: ObservedRequest | undefined): Promise<void> {
     observed?.answeredHere(answer.kind === "upgrade" ? 0 : Number(answer.headers?.["X-Nomad-Index"] ?? 0));
-    if (answer.kind !== "upgrade") return this.#send(answer, url, exchange);
-    if (exchange.isWebSocket) return this.#webSockets.accept(incoming, answer);
-    return this.#send(failed(failure("invalid", "websocket connection not found in context")), url, exchange);
+    if (answer.kind !== "upgrade") return this.#send(answer, exchange);
+    if (exchange.isWebSocket) return this.#webSockets.accept(exchange.incoming, answer);
+    return this.#send(failed(failure("invalid", "websocket connection not found in context")), exchange);
   }
 
   /** Reports a fault of this server. If a part of the answer has been sent, only closing can tell the caller. */
@@ -222,21 +234,18 @@ export class HttpServer {
     return text("Invalid method", 405);
   }
 
-  #handle(
-    { endpoint, params }: Target,
-    url: SplitUrl,
-    body: Buffer,
-    exchange: Exchange,
-  ): Reply | Promise<Reply | Upgrade | "forwarded"> {
+  /** Returns the request in the form that handlers get, or the reply that refuses it. */
+  #read({ endpoint, params }: Target, { search }: SplitUrl, body: Buffer, exchange: Exchange): ApiRequest | Reply {
     const { incoming, response } = exchange;
     const { method = "", headers } = incoming;
+    const { cancellation, memory } = this.#open(exchange);
     const parsed = readRequest({
       endpoint,
       method,
       params,
-      query: (name) => url.query.get(name) ?? undefined,
-      search: url.search,
-      queryAll: (name) => url.query.getAll(name),
+      query: (name) => parametersOf(search).get(name) ?? undefined,
+      search,
+      queryAll: (name) => parametersOf(search).getAll(name),
       body: body.toString("utf8"),
       bodyBytes: body,
       upload: "streamsBody" in endpoints[endpoint] ? incoming : undefined,
@@ -248,19 +257,21 @@ export class HttpServer {
       caller: unknownCaller,
       isFromTask: TASK_HEADER in headers,
       acceptsGzip: acceptsGzip(incoming),
-      signal: endpoint === "variable.put" ? this.#sharedSignalOf(incoming) : this.#signalOf(incoming, response),
-      memory: this.#memoryOf(incoming, response),
+      cancellation,
+      memory,
     });
     if (!parsed.ok) return failed(parsed.failure);
     if (parsed.value.upload) this.#slowUploads.allow(incoming, response);
     noteArrival(parsed.value, response, this.#ports);
-    return this.#answer(parsed.value, exchange);
+    return parsed.value;
   }
 
-  /** Answers a request here, or forwards it to another region, to the leader, or to the authority for the shared rules. */
-  async #answer(request: ApiRequest, exchange: Exchange): Promise<Reply | Upgrade | "forwarded"> {
+  /**
+   * Forwards a request to another region, to the leader, or to the authority for the shared rules. Resolves with
+   * undefined if this server is ready to run the request's handler.
+   */
+  async #prepare(request: ApiRequest, credentials: Credentials, exchange: Exchange): Promise<Outcome | undefined> {
     const ports = this.#ports;
-    const credentials = credentialsOf(exchange.incoming.headers);
     if (needsLargeJob(request, ports) && !this.#guard.maySendJobs(request, credentials)) {
       const answer = await this.#answerStranger(request, credentials, exchange);
       if (answer) return answer;
@@ -280,8 +291,7 @@ export class HttpServer {
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
-    if (region === ALL_REGIONS) return this.#everywhere.answer(request, exchange.url, credentials);
-    return this.#guard.answer(request, credentials, exchange.response);
+    return region === ALL_REGIONS ? this.#everywhere.answer(request, exchange.url, credentials) : undefined;
   }
 
   /**
@@ -292,7 +302,7 @@ export class HttpServer {
     request: ApiRequest,
     credentials: Credentials,
     exchange: Exchange,
-  ): Promise<Reply | Upgrade | "forwarded" | undefined> {
+  ): Promise<Outcome | undefined> {
     const { region, state, sharedRules } = this.#ports;
     const place = await this.#bring(region, request, exchange);
     if (place?.ok === false) return failed(place.failure);
@@ -321,43 +331,29 @@ export class HttpServer {
     return current;
   }
 
-  /** Returns a signal that aborts if the caller hangs up or the server stops before `owner` closes. */
-  #signalOf(raw: IncomingMessage, owner: EventEmitter): AbortSignal {
-    const controller = new AbortController();
-    const abort = (): void => controller.abort();
-    raw.socket.once("close", abort);
-    this.#openRequests.add(controller);
-    owner.once("close", () => {
-      raw.socket.removeListener("close", abort);
-      this.#openRequests.delete(controller);
-    });
-    return controller.signal;
+  /** Returns the parts of a request that last until its response has been sent or abandoned. */
+  #open({ incoming: { socket }, response }: Exchange): Pick<ApiRequest, "cancellation" | "memory"> {
+    const cancellation = new Cancellation();
+    const memory = new AnswerMemory(this.#ports.listLengths, callerOf(socket));
+    const close = (): void => {
+      if (!response.writableEnded) cancellation.cancel();
+      memory.close();
+      this.#openRequests.delete(cancellation);
+    };
+    this.#openRequests.add(cancellation);
+    if (socket.destroyed) close();
+    else response.on("close", close);
+    return { cancellation, memory };
   }
 
-  /**
-   * Returns one signal per connection. Signals are expensive to create, so frequent requests that add no listeners
-   * share one.
-   */
-  #sharedSignalOf(raw: IncomingMessage): AbortSignal {
-    const signal = this.#sharedSignals.get(raw.socket) ?? this.#signalOf(raw, raw.socket);
-    this.#sharedSignals.set(raw.socket, signal);
-    return signal;
-  }
-
-  #memoryOf(raw: IncomingMessage, response: ServerResponse): AnswerMemory {
-    const memory = new AnswerMemory(this.#ports.listLengths, callerOf(raw.socket));
-    if (raw.socket.destroyed) memory.close();
-    else response.once("close", () => memory.close());
-    return memory;
-  }
-
-  async #send(answer: Reply, url: SplitUrl, { incoming, response }: Exchange): Promise<void> {
-    const pretty = url.query.get("pretty");
+  async #send(answer: Reply, { url, incoming, response }: Exchange): Promise<void> {
+    const { path, search } = splitUrl(url);
+    const pretty = parametersOf(search).get("pretty");
     const outgoing = await respond(answer, {
       pretty: pretty !== null && pretty !== "0",
       gzip: acceptsGzip(incoming),
       extraHeaders: {
-        ...(offersCors(url.path) && { Vary: "Accept-Encoding, Origin" }),
+        ...(offersCors(path) && { Vary: "Accept-Encoding, Origin" }),
         ...this.#ports.responseHeaders,
       },
     });
@@ -374,27 +370,4 @@ function acceptsGzip({ headers }: IncomingMessage): boolean {
 function unwelcome(reason: Failure): Reply {
   const refusal = failed(reason);
   return { ...refusal, headers: { ...refusal.headers, Connection: "close" } };
-}
-
-interface SplitUrl {
-  /** The decoded path; a path with invalid escapes stays as it is. */
-  readonly path: string;
-  readonly rawPath: string;
-  readonly search: string;
-  readonly query: URLSearchParams;
-}
-
-function splitUrl(url: string): SplitUrl {
-  const at = url.indexOf("?");
-  const rawPath = at === -1 ? url : url.slice(0, at);
-  const search = at === -1 ? "" : url.slice(at);
-  return { path: decode(rawPath), rawPath, search, query: new URLSearchParams(search) };
-}
-
-function decode(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path;
-  }
 }

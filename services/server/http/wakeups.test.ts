@@ -5,6 +5,7 @@ import { err, ok } from "#core/base";
 import { Store, Watches, watchKey } from "#core/store";
 import { realTimers } from "#test/clients";
 import { AnswerMemory, listLengthQuota } from "./answer-memory.ts";
+import { Cancellation } from "./cancellation.ts";
 import type { HttpPorts } from "./ports.ts";
 import { answer, type Query } from "./read.ts";
 import type { Reply } from "./reply.ts";
@@ -16,6 +17,9 @@ import { Wakeups } from "./wakeups.ts";
 class Readers {
   encodings = 0;
   failingEncoding = 0;
+  throwingEncoding = 0;
+  readonly cancellation = new Cancellation();
+  readonly parked = new CallerQuota(Number.POSITIVE_INFINITY);
   readonly #store = new Store();
   readonly #watches = new Watches();
   readonly #ports = {
@@ -25,21 +29,23 @@ class Readers {
       contact: () => ({ knownLeader: true, lastContactMs: 0 }),
     },
     route: { atEndOfTerm: () => () => undefined },
-    parked: new CallerQuota(Number.POSITIVE_INFINITY),
+    parked: this.parked,
     wakeups: new Wakeups(),
     timers: realTimers,
   } as unknown as HttpPorts;
 
   ask(search = "", caller: Caller = uncheckedCaller, isSameForAll = false): Promise<Reply> {
-    const json = () =>
-      ++this.encodings === this.failingEncoding ? err("cancelled", "gone") : ok(String(this.encodings));
+    const json = () => {
+      if (++this.encodings === this.throwingEncoding) throw new Error("a fault");
+      return this.encodings === this.failingEncoding ? err("cancelled", "gone") : ok(String(this.encodings));
+    };
     const query: Query = {
       watch: [watchKey.table("nodes")],
       find: ({ lastIndex }) => ok({ index: lastIndex, json }),
       isSameForAll,
     };
-    const [signal, memory] = [new AbortController().signal, new AnswerMemory(listLengthQuota(), "")];
-    const request = { search, caller, signal, memory, options: { minIndex: 1, waitMs: 60_000 } };
+    const [cancellation, memory] = [this.cancellation, new AnswerMemory(listLengthQuota(), "")];
+    const request = { address: "", search, caller, cancellation, memory, options: { minIndex: 1, waitMs: 60_000 } };
     return answer(query, request as ApiRequest, this.#ports);
   }
 
@@ -83,6 +89,15 @@ describe("the blocking queries that one write wakes", () => {
     readers.write();
     await Promise.all(replies);
     expect(readers.encodings).toBe(2);
+  });
+
+  test("give up their places once, also if they fail or their callers hang up at the same time", async () => {
+    const readers = Object.assign(new Readers(), { throwingEncoding: 1 });
+    const replies = Promise.allSettled([readers.ask("?a"), readers.ask("?b")]);
+    readers.write();
+    readers.cancellation.cancel();
+    expect((await replies).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
+    expect([readers.encodings, readers.parked.held("")]).toEqual([2, 0]);
   });
 
   test("do not share a failure", async () => {

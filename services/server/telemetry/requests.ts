@@ -54,8 +54,10 @@ export class RequestMeter implements RequestObserver {
 
   connected(socket: Duplex): void {
     this.#connections++;
-    socket.once("close", () => this.#connections--);
+    socket.on("close", this.#disconnected);
   }
+
+  readonly #disconnected = (): void => void this.#connections--;
 
   authenticated(startMs: number): void {
     this.#telemetry.metrics.recordSince("nomad.nomad.acl.accessorForSecretToken", startMs);
@@ -72,7 +74,7 @@ export class RequestMeter implements RequestObserver {
     const startMs = clock.monotonicMs();
     const isTimed = !isBlocking && kind !== "stream" && kind !== "websocket";
     const context = this.#contextOf(incoming, isTimed && kind !== "local");
-    response.once("close", () => {
+    response.on("close", () => {
       // As in nginx, 499 means that the caller has hung up before the answer.
       const status = response.headersSent ? response.statusCode : 499;
       metrics.count("drover.http.requests", { endpoint, status: String(status) });

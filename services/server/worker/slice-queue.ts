@@ -1,8 +1,8 @@
 /**
- * Runs one slice of background work in each turn of the event loop. There are four kinds of such work: scheduling,
- * applying log entries, pushing allocations to nodes, and processing the nodes' reports. Each keeps its own slices
- * short, but if all four ran in the same turn, a request would have to wait for all of them. The queue stays short,
- * because each kind queues only its next slice.
+ * Runs one slice of background work in each turn of the event loop. There are five kinds of such work: scheduling,
+ * applying log entries, pushing allocations to nodes, processing the nodes' reports, and building long lists. Each keeps
+ * its own slices short, but if all five ran in the same turn, a request would have to wait for all of them. The queue
+ * stays short, because each kind queues only its next slice.
  */
 export class SliceQueue {
   readonly #nextTurn: (run: () => void) => void;

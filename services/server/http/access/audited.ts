@@ -4,11 +4,9 @@ import type { AuditLog } from "#server/audit";
 import { handlers } from "../handlers/table.ts";
 import { hasEffect } from "../forward.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed, type Reply, type Upgrade } from "../reply.ts";
+import { type Answer, failed } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { auditEvent, type AuditOutcome, type Details, namesIn, queryDetails } from "./audit-event.ts";
-
-type Answer = Reply | Upgrade;
 
 /** These endpoints take a body or open a WebSocket but change nothing, so they are not audited as actions. */
 const READ_ONLY: ReadonlySet<EndpointName> = new Set([

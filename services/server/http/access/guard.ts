@@ -2,10 +2,11 @@ import type { WebSocket } from "ws";
 import { type Caller, permissionDenied, uncheckedCaller, unknownCaller } from "#core/acl";
 import { type Access, endpoints, parseBool } from "#core/api";
 import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
+import { Cancellation } from "../cancellation.ts";
 import { closeWithFailure } from "../command-socket.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
-import { failed, type Reply, type Upgrade, writeHeaders } from "../reply.ts";
+import { type Answer, failed, type Reply, type Upgrade, writeHeaders } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { auditDenial, runAudited } from "./audited.ts";
 import { Authenticator, type Credentials, EXPIRED } from "./authenticator.ts";
@@ -42,7 +43,8 @@ export class Guard {
     return isFromTask || (this.#ports.aclEnabled && endpoints[endpoint].access.scope !== "none");
   }
 
-  async answer(sent: ApiRequest, credentials: Credentials, connection: Connection): Promise<Reply | Upgrade> {
+  /** Only a handler that answers without a promise may accept a WebSocket, as the type `SocketHandler` demands. */
+  answer(sent: ApiRequest, credentials: Credentials, connection: Connection): Answer | Promise<Answer> {
     const { kind } = endpoints[sent.endpoint];
     const mayEnd = this.authenticates(sent, credentials);
     if (mayEnd && kind === "websocket" && parseBool(sent.query("ws_handshake") ?? ""))
@@ -58,8 +60,8 @@ export class Guard {
         () => !connection.destroyed,
         () => connection.destroy(),
       );
-    const reply = await runAudited(request, this.#ports);
-    if (reply.kind !== "upgrade" || !mayEnd) return reply;
+    const reply = runAudited(request, this.#ports);
+    if (reply instanceof Promise || reply.kind !== "upgrade" || !mayEnd) return reply;
     return { kind: "upgrade", serve: (socket) => this.#serve(socket, reply, check) };
   }
 
@@ -103,24 +105,29 @@ export class Guard {
    * Runs a blocking query. If the caller's permissions change meanwhile, the answer is discarded and the query runs
    * again without blocking.
    */
-  async #wait(request: ApiRequest, check: () => Verdict): Promise<Reply | Upgrade> {
+  async #wait(request: ApiRequest, check: () => Verdict): Promise<Answer> {
     const isOutdated = (now: Verdict): boolean => unlessChanged(request, now).refusal !== undefined;
     // The queries of nodes are rechecked only after a policy change, because thousands of them are open all the time
     // and each check reads the node's allocations. When a task ends, its node cancels the query itself.
     const isDue = request.nodeCredentials === undefined ? () => true : policyChanges(this.#ports);
-    const ended = new AbortController();
-    const signal = AbortSignal.any([request.signal, ended.signal]);
+    const cancellation = new Cancellation();
+    request.cancellation.include(cancellation);
+    let isInterrupted = false;
+    const interrupt = (): void => {
+      isInterrupted = true;
+      cancellation.cancel();
+    };
     let isWaiting = true;
     this.#repeat(
       () => isWaiting,
-      () => isDue() && isOutdated(check()) && ended.abort(),
-      () => ended.abort(),
+      () => isDue() && isOutdated(check()) && interrupt(),
+      interrupt,
     );
     try {
-      const reply = await runAudited({ ...request, signal }, this.#ports);
+      const reply = await runAudited({ ...request, cancellation }, this.#ports);
       const now = check();
       if (now.refusal) return this.#refuse(now, now.refusal);
-      if (!ended.signal.aborted && !isOutdated(now)) return reply;
+      if (!isInterrupted && !isOutdated(now)) return reply;
       const options = { ...request.options, minIndex: 0 };
       return await runAudited({ ...now.request, options }, this.#ports);
     } finally {
@@ -137,7 +144,7 @@ export class Guard {
         this.#recordRefusal(verdict, refusal);
         return this.#close(socket, refusal);
       }
-      const reply = runAudited(request, this.#ports) as Reply | Upgrade;
+      const reply = runAudited(request, this.#ports) as Answer;
       if (reply.kind === "upgrade") this.#serve(socket, reply, check);
       else this.#close(socket, failure("bad_request", "text" in reply ? reply.text : "the request is invalid"));
     });

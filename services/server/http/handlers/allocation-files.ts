@@ -64,7 +64,7 @@ const logs: Handler = async (request, ports) => {
   if (nodeId && request.sees && !(await keptOn(nodeId, allocId, request, ports)).some((kept) => kept.ID === allocId))
     return text(`Unknown allocation ${jsonText(allocId)}`, 404);
   const answer = await (nodeId
-    ? ports.clients.ask(nodeId, nodeRequest, request.signal)
+    ? ports.clients.ask(nodeId, nodeRequest, request.cancellation.signal)
     : askAllocation(nodeRequest, request, ports));
   if (!answer.ok) return failed(answer.failure);
   return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);

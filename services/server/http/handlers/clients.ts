@@ -36,7 +36,7 @@ async function ask(
   const checked = checkId(nodeId, "node");
   if (!checked.ok) return checked;
   if (!ports.state.store().nodes.get(nodeId)) return err(choice.unknown ?? "invalid", `Unknown node ${nodeId}`);
-  return ports.clients.ask(nodeId, nodeRequest, request.signal);
+  return ports.clients.ask(nodeId, nodeRequest, request.cancellation.signal);
 }
 
 const stats: Handler = (request, ports) =>

@@ -25,7 +25,7 @@ function diagnose(endpoint: DiagnosisName): Handler {
 /** Asks the agent that the request names, or else this one. */
 async function ask(
   diagnosis: DiagnosisRequest,
-  { query, signal }: ApiRequest,
+  { query, cancellation: { signal } }: ApiRequest,
   { diagnosis: agents, clients, state }: HttpPorts,
 ): Promise<Result<NodeAnswer>> {
   const [nodeId, serverId] = [query("node_id"), query("server_id")];

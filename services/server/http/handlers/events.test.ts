@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { uncheckedCaller } from "#core/acl";
 import { EventBroker } from "#core/events";
 import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/models";
+import { Cancellation } from "../cancellation.ts";
 import { YieldQueue } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
@@ -13,13 +14,12 @@ const rows = [{ table: "jobs", id: "web", namespace: "default", kind: "upsert" }
 async function openStream() {
   const { clock } = new ManualLeader();
   const events = new EventBroker(clock, 100);
-  const { signal } = new AbortController();
   const request = {
     queryAll: () => ["Job:web"],
     namespace: "default",
     caller: uncheckedCaller,
     options: { minIndex: 0 },
-    signal,
+    cancellation: new Cancellation(),
   };
   const ports = { events, timers: clock, yieldQueue: new YieldQueue() };
   const reply = await eventHandlers["events.stream"](request as unknown as ApiRequest, ports as unknown as HttpPorts);

@@ -13,7 +13,8 @@ interface Reader {
   wake?: () => void;
 }
 
-const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports) => {
+const stream: Handler = ({ queryAll, namespace, caller, options, cancellation }, ports) => {
+  const { signal } = cancellation;
   const { events } = ports;
   if (!events)
     return failed(failure("invalid", "the event stream is off", { hint: "set server.enable_event_broker = true" }));

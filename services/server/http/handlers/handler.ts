@@ -58,6 +58,8 @@ export interface Listing<R, S> {
   readonly filter?: RowFilter<R>;
   readonly token: (row: R, store: Store) => string;
   readonly stub: (row: R, store: Store) => S;
+  /** Encodes a row in pieces, if its stub may be too large for one turn of the event loop. */
+  readonly encode?: (row: R, store: Store) => Generator<string>;
   readonly index: (store: Store) => number;
   /** Returns the index of the latest change of a row. A list that has this supports the parameter `known_rows`. */
   readonly modifyIndexOf?: (row: R, store: Store) => number;
@@ -85,8 +87,7 @@ export function filterOn<R, F>(
 
 /** Answers with a page of a list. Each row is shown as its short form (stub). */
 export function readList<R, S>(listing: Listing<R, S>, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
-  const { noun, stub } = listing;
-  const encode = (row: R, store: Store): string => encodeJson(noun, stub(row, store));
+  const { noun, stub, encode = (row: R, store: Store) => encodeJson(noun, stub(row, store)) } = listing;
   return walk(listing, encode, (page) => page, request, ports);
 }
 
@@ -106,20 +107,20 @@ export function countList<R, S>(listing: Listing<R, S>, paged: ApiRequest, ports
 }
 
 /** Encodes the rows of one page that pass the request's filter, and answers with the result of `finish`. */
-async function walk<R, S>(
+function walk<R, S>(
   listing: Listing<R, S>,
-  encode: (row: R, store: Store) => string,
+  encode: (row: R, store: Store) => string | Generator<string>,
   finish: (page: EncodedList, index: number) => string | EncodedList,
   request: ApiRequest,
   ports: HttpPorts,
 ): Promise<Reply> {
-  const { options, signal, sees } = request;
+  const { options, cancellation, sees } = request;
   const { isShown = () => true, token, filter = filterOn(listing.noun, listing.stub) } = listing;
   const { namespaceOf = (row: R) => (row as { readonly namespace?: string }).namespace ?? "" } = listing;
   // Hidden rows are dropped first. Otherwise an error of the filter or the token of the next page could reveal them.
   const isVisible = (row: R, store: Store): boolean => isShown(row, store) && (!sees || sees(namespaceOf(row, store)));
   const passes = options.filter === "" ? ok(() => ok(true)) : filter(options.filter);
-  if (!passes.ok) return failed(passes.failure);
+  if (!passes.ok) return Promise.resolve(failed(passes.failure));
   const encodePage = async (rows: Iterable<R>, store: Store, index: number): Promise<Result<string | EncodedList>> => {
     // The store must not reuse the slot of a removed row while the list is being built.
     const held = store.hold();
@@ -131,7 +132,7 @@ async function walk<R, S>(
         isShown: (row) => (isVisible(row, store) ? passes.value(row, store) : ok(false)),
         perPage: options.perPage,
         token: (row) => token(row, store),
-        signal,
+        cancellation,
       });
       return page.ok ? ok(finish(page.value, index)) : page;
     } finally {
@@ -188,7 +189,7 @@ export function withFlags<F>(
   flags: (request: ApiRequest) => Result<F>,
   run: (request: ApiRequest, ports: HttpPorts, flags: F) => Promise<Reply>,
 ): Handler {
-  return async (request, ports) => {
+  return (request, ports) => {
     const parsed = flags(request);
     return parsed.ok ? run(request, ports, parsed.value) : failed(parsed.failure);
   };

@@ -7,7 +7,7 @@ import type { Handler, Handlers } from "./handler.ts";
 
 /** Explains why a job does not run. The answer depends on the whole region, so blocking queries are not supported. */
 const why: Handler = async (request, ports) => {
-  const { params, query, namespace, signal } = request;
+  const { params, query, namespace, cancellation } = request;
   const question = {
     namespace,
     jobId: params["id"] ?? "",
@@ -18,7 +18,7 @@ const why: Handler = async (request, ports) => {
   };
   const store = ports.state.store();
   const index = request.sees ? (store.job(namespace, question.jobId)?.modifyIndex ?? 0) : store.lastIndex;
-  const explained = await ports.jobs.explain(question, () => ports.yieldQueue.next(), signal);
+  const explained = await ports.jobs.explain(question, () => ports.yieldQueue.next(), cancellation.signal);
   if (!explained.ok) return failed(explained.failure);
   const groups = redactedGroups(explained.value.groups, request.caller);
   return json(encodeJson(JobExplanation, { ...explained.value, groups }), indexHeaders(index, ports));

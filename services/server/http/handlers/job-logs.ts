@@ -11,14 +11,14 @@ const NODES_AT_ONCE_MAX = 64;
 const LISTED_MAX = 10_000;
 
 const pages: Handler = (request, { clients }) => {
-  const { body, query, namespace, signal, agentNodeId = "" } = request;
+  const { body, query, namespace, cancellation, agentNodeId = "" } = request;
   const wanted = decodeBody(LogPagesRequest, body);
   if (!wanted.ok) return failed(wanted.failure);
   const logs = wanted.value.logs ?? [];
   if (logs.length > LOGS_PER_REQUEST_MAX)
     return failed(failure("too_large", `a request may name at most ${LOGS_PER_REQUEST_MAX} logs`));
   const nodeId = query("node_id") || agentNodeId;
-  return relay(request, clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
+  return relay(request, clients.ask(nodeId, { logPages: { namespace, logs } }, cancellation.signal));
 };
 
 /**
@@ -56,9 +56,9 @@ export async function keptOn(
   request: ApiRequest,
   { clients }: HttpPorts,
 ): Promise<Kept[]> {
-  const { namespace, query, signal, sees } = request;
+  const { namespace, query, cancellation, sees } = request;
   const answer = await textOf(
-    await clients.ask(nodeId, { keptLogs: { namespace, idPrefix, jobId: query("job") ?? "" } }, signal),
+    await clients.ask(nodeId, { keptLogs: { namespace, idPrefix, jobId: query("job") ?? "" } }, cancellation.signal),
     request.memory,
   );
   const all: Kept[] = answer.ok ? keptIn(answer.value, nodeId) : [];

@@ -1,12 +1,24 @@
 import { queryBool } from "#core/api";
 import { err, ok, type Result } from "#core/base";
-import { type Deployment, isDeploymentActive, isParent, isTaskPaused, Job, JobStatusesJob } from "#core/model";
+import {
+  type Deployment,
+  isDeploymentActive,
+  isParent,
+  isTaskPaused,
+  Job,
+  JobStatusesAlloc,
+  JobStatusesJob,
+} from "#core/model";
 import { bool, list, ref, struct, text as textField } from "#core/schema";
 import { readAllocationStub, rowKey, type Store, watchKey } from "#core/store";
+import { encodeJson } from "#core/wire";
 import { fromToken, isInNamespace, wantedNamespace, wrongToken } from "../pages.ts";
 import { failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { filterOn, type Handler, type Handlers, readList } from "./handler.ts";
+
+/** This text cannot occur inside a string, because JSON escapes quotes. */
+const ALLOCATIONS_START = '"Allocs":[';
 
 const JobNameBody = struct("NamespacedID", { id: textField(1), namespace: textField(2) });
 export const StatusesBody = struct("JobStatusesRequest", {
@@ -64,8 +76,23 @@ function childrenOf(store: Store, { namespace, id, ...job }: Job): Job[] {
   return [...store.jobs.values(rowKey(namespace, `${id}/`))].filter(({ parentId }) => parentId === id);
 }
 
+/** Encodes the allocations one by one, because a job may have many thousands. The state may change in between. */
+function* encodeStatus(job: Job, store: Store): Generator<string> {
+  const text = encodeJson(JobStatusesJob, statusOf(job, store));
+  const at = text.indexOf(ALLOCATIONS_START) + ALLOCATIONS_START.length;
+  const slots = store.allocations.ofJob(job.namespace, job.id);
+  yield text.slice(0, at);
+  let separator = "";
+  for (const slot of slots) {
+    if (!store.allocations.isUsedAt(slot)) continue;
+    yield separator + encodeJson(JobStatusesAlloc, allocationOf(store, slot));
+    separator = ",";
+  }
+  yield text.slice(at);
+}
+
+/** Returns the status of a job without its allocations. */
 function statusOf(job: Job, store: Store): JobStatusesJob {
-  const { allocations } = store;
   const latest = store.latestDeployment(job.namespace, job.id);
   return {
     id: job.id,
@@ -78,7 +105,7 @@ function statusOf(job: Job, store: Store): JobStatusesJob {
     version: job.version,
     submitTimeMs: job.submitTimeMs,
     modifyIndex: job.modifyIndex,
-    allocs: allocations.ofJob(job.namespace, job.id).map((slot) => allocationOf(store, slot)),
+    allocs: [],
     groupCountSum: (job.taskGroups ?? []).reduce((sum, { count }) => sum + count, 0),
     childStatuses: isParent(job) ? childrenOf(store, job).map(({ status }) => status) : null,
     parentId: job.parentId,
@@ -89,8 +116,9 @@ function statusOf(job: Job, store: Store): JobStatusesJob {
   };
 }
 
-function allocationOf(store: Store, slot: number): NonNullable<JobStatusesJob["allocs"]>[number] {
-  const alloc = readAllocationStub(store, slot, { resources: false, taskStates: true });
+function allocationOf(store: Store, slot: number): JobStatusesAlloc {
+  const mayPause = store.allocations.versionAt(slot).group.tasks?.some(({ schedule }) => schedule !== null) ?? false;
+  const alloc = readAllocationStub(store, slot, { resources: false, taskStates: mayPause, description: false });
   const { id, taskGroup: group, clientStatus, nodeId, jobVersion, followupEvalId, deploymentStatus } = alloc;
   const { canary = false, healthy = null } = deploymentStatus ?? {};
   const hasPausedTask = Object.values(alloc.taskStates ?? {}).some((state) => state !== null && isTaskPaused(state));
@@ -126,6 +154,7 @@ const statuses: Handler = (request, ports) => {
       filter: filterOn(Job, (job: Job) => job),
       token: tokenOf,
       stub: statusOf,
+      encode: encodeStatus,
       index: (store) => store.tableIndex("jobs", "allocs", "deployments"),
     },
     request,

@@ -37,7 +37,7 @@ async function idsOf(expression: string, request: ApiRequest, ports: HttpPorts):
     isShown: (evaluation) => filter.value.test(evaluation),
     yieldQueue: ports.yieldQueue,
     memory: request.memory,
-    signal: request.signal,
+    cancellation: request.cancellation,
   });
   return found.ok ? ok(found.value.items) : found;
 }
@@ -57,7 +57,7 @@ const reconcileSummaries: Handler = async (request, ports) => {
     isShown: (job) => ok(repairedSummary(store, job) !== undefined),
     yieldQueue: ports.yieldQueue,
     memory: request.memory,
-    signal: request.signal,
+    cancellation: request.cancellation,
   });
   const repaired = looked.ok ? await ports.maintenance.repairSummaries(wrong) : looked;
   return repaired.ok ? { kind: "empty", status: 200 } : failed(repaired.failure);

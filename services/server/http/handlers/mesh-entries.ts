@@ -36,7 +36,7 @@ function listEntries(
   request: ApiRequest,
   ports: HttpPorts,
 ): Promise<Reply> {
-  const { namespace, options, sees, signal, memory } = request;
+  const { namespace, options, sees, cancellation, memory } = request;
   if (options.filter !== "")
     return Promise.resolve(failed(err("bad_request", "this list cannot be filtered", { field: "filter" }).failure));
   const prefix = namespace === ALL_NAMESPACES ? "" : rowKey(namespace, "");
@@ -50,7 +50,7 @@ function listEntries(
     perPage: options.perPage,
     yieldQueue: ports.yieldQueue,
     memory,
-    signal,
+    cancellation,
   };
   const find = (store: Store): Result<Found> =>
     ok({ index: tableIndex(store), json: () => encodeList(store.mesh.entries.clone().values(prefix, { from }), page) });

@@ -1,6 +1,7 @@
 import { lacking } from "#core/acl";
 import { err, failure, ok, type Result } from "#core/base";
 import { struct, text as textField } from "#core/schema";
+import { SLICE_MS } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, json, type Reply } from "../reply.ts";
@@ -9,7 +10,6 @@ import type { Handler, Handlers } from "./handler.ts";
 import { type Candidate, type SearchContext, searchContexts } from "./search-contexts.ts";
 
 const PREFIX_MATCHES_MAX = 20;
-const SLICE_MS = 3;
 const UUID_PREFIX = /^[0-9a-f-]{0,36}$/;
 
 export const SearchBody = struct("SearchRequest", { prefix: textField(1), text: textField(2), context: textField(3) });
@@ -91,7 +91,7 @@ class Search {
           return void this.#truncations.set(name, true);
         if (performance.now() < endMs) continue;
         await this.#ports.yieldQueue.next();
-        if (this.#request.signal.aborted) return;
+        if (this.#request.cancellation.isCancelled) return;
         endMs = performance.now() + SLICE_MS;
       }
     } finally {

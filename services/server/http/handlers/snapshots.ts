@@ -13,7 +13,7 @@ const TEMPORARY_STATE = failure("invalid", "failed to open snapshot: open is not
   hint: "a development agent removes its keys when it exits, so its snapshots would be unusable; start it with -data-dir",
 });
 
-const save: Handler = ({ signal }, { backups, isTemporary, timers }) => {
+const save: Handler = ({ cancellation: { signal } }, { backups, isTemporary, timers }) => {
   if (isTemporary) return failed(TEMPORARY_STATE);
   return new Promise<Reply>((answer) => {
     const saving = backups.save(async (archive) => {

@@ -5,6 +5,7 @@ import { type Store, type TableName, watchKey } from "#core/store";
 import { findAttention, type Viewer } from "#core/why";
 import { encodeJson } from "#core/wire";
 import { Channel } from "../channel.ts";
+import { SLICE_MS } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer } from "../read.ts";
 import { failed, text } from "../reply.ts";
@@ -12,7 +13,6 @@ import type { ApiRequest } from "../request.ts";
 import { redirect } from "./agent.ts";
 import type { Handler, Handlers, SocketHandler } from "./handler.ts";
 
-const SLICE_MS = 3;
 const NOT_FOR_TASKS = failure("denied", "the Task API does not offer the channel", {
   hint: "send ordinary HTTP requests",
 });

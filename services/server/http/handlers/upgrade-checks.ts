@@ -25,9 +25,9 @@ const check: Handler = (request, ports) => {
  * Drover's servers never hold Vault tokens for tasks.
  */
 async function vaultReport(index: number, request: ApiRequest, ports: HttpPorts): Promise<Result<string>> {
-  const { caller, memory, signal } = request;
+  const { caller, memory, cancellation } = request;
   const [store, { knownLeader, lastContactMs }] = [ports.state.store(), ports.state.contact()];
-  const options = { yieldQueue: ports.yieldQueue, memory, signal };
+  const options = { yieldQueue: ports.yieldQueue, memory, cancellation };
   const jobs = await encodeList(store.jobs.clone().values(), {
     ...options,
     isShown: (job) => ok(lacksVaultIdentity(job) && caller.permissions.inNamespace(job.namespace, "list-jobs")),

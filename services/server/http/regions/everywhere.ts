@@ -70,7 +70,7 @@ export class Everywhere {
     const waited = await this.#awaitChange(survey.value, request);
     if (!waited.ok) return failed(waited.failure);
     const outcomes = await survey.value.askAll();
-    if (request.signal.aborted) return failed(failure("cancelled", "the caller has hung up"));
+    if (request.cancellation.isCancelled) return failed(failure("cancelled", "the caller has hung up"));
     // The token is checked again, because it may have lost permissions while the regions were asked.
     const readmitted = this.#guard.admit(request, credentials);
     if ("kind" in readmitted) return readmitted;

@@ -58,7 +58,8 @@ async function send(
   exchange: Exchange,
   ports: HttpPorts,
 ): Promise<Result<number>> {
-  const { address, signal } = request;
+  const { address, cancellation } = request;
+  const { signal } = cancellation;
   const passed = regionsPassedBy(request);
   if (passed.length >= HOPS_MAX)
     return err("no_path", "No path to region", {

@@ -74,7 +74,7 @@ async function pageOf<T extends { readonly id: string }>(
   question: Question,
   { overviews, yieldQueue }: Ports,
 ): Promise<Part | undefined> {
-  const { options, memory, signal } = question.request;
+  const { options, memory, cancellation } = question.request;
   const [overview, isShown] = [overviews.get(question.region, kind.name), selectionOf(kind, question)];
   if (!overview || !isShown) return undefined;
   const all = await overview.rows();
@@ -85,7 +85,7 @@ async function pageOf<T extends { readonly id: string }>(
     isShown,
     yieldQueue,
     memory,
-    signal,
+    cancellation,
   });
   if (!page.ok) return undefined;
   return {

@@ -124,7 +124,8 @@ export class Survey {
 
   /** Resolves when a region has changed, gone away or returned, or when the waiting time is over. */
   async awaitChange(): Promise<void> {
-    const { signal, options } = this.#request;
+    const { cancellation, options } = this.#request;
+    const { signal } = cancellation;
     if (signal.aborted) return;
     const watches = this.#regions.map((region) => ({ region, ended: new AbortController() }));
     const end = (): void => watches.forEach(({ ended }) => ended.abort());
@@ -184,7 +185,8 @@ export class Survey {
    */
   async #ask(region: string, query: Query, timeoutMs: number, watch?: AbortSignal): Promise<Outcome> {
     const ports = this.#ports;
-    const { address, body, nodeCredentials, requestId, memory, signal } = this.#request;
+    const { address, body, nodeCredentials, requestId, memory, cancellation } = this.#request;
+    const { signal } = cancellation;
     if (region !== ports.region && !isValidEverywhere(this.#request, ports))
       return { region, refusal: failed(LOCAL_ONLY), error: `${LOCAL_ONLY.message}: ${LOCAL_ONLY.hint}` };
     const headers = {
