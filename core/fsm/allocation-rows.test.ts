@@ -1,9 +1,10 @@
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { orThrow } from "#core/base";
+import { orThrow, Prng, uuidFrom } from "#core/base";
 import { readAllocation, readServices, type Store } from "#core/store";
-import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
-import { persist, restore } from "./snapshot.ts";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
+import { persist, restore, SnapshotReader } from "./snapshot.ts";
+import { block, BlockReader } from "./snapshot-blocks.ts";
 import { stateHash } from "./state-hash.ts";
 
 /** A compressed snapshot with full rows. Its job has a running allocation with a service, a failed one and a pending one. */
@@ -55,4 +56,98 @@ test("an allocation takes less than 100 bytes of a snapshot", () => {
   region.report("running", region.slots());
   expect((bytes() - before) / 3000).toBeLessThan(100);
   expect(stateHash(restoredAgain(region.store))).toBe(stateHash(region.store));
+});
+
+/** Returns a region with free and reused slots, ended allocations, and more rows than one batch of the decoder. */
+function churnedRegion(): RegionBook {
+  const random = new Prng(7);
+  const region = regionBook(Array.from({ length: 30 }, (_, number) => sampleNode(number)));
+  for (const jobId of ["first", "second", "third"]) {
+    region.register(sampleJob({ id: jobId, taskGroups: [sampleGroup({ count: 300 })] }));
+    region.run({ id: uuidFrom(random), jobId });
+    const some = (): number[] => region.slots(jobId).filter(() => random.below(4) === 0);
+    region.report("running", some());
+    remove(region.store, some());
+    region.report("failed", some());
+  }
+  return region;
+}
+
+function remove(store: Store, slots: readonly number[]): void {
+  store.begin(store.lastIndex);
+  for (const slot of slots) store.deleteAllocation(slot);
+  store.finish();
+}
+
+/** Returns the indexes and sums that a snapshot does not contain, with ids in place of slots. */
+function derived({ allocations, nodes }: Store): unknown {
+  const idsOf = (slots: Iterable<number>): string[] => Array.from(slots, (slot) => allocations.idAt(slot));
+  const { usedCpuMhz, usedMemoryMib, usedDiskMib, liveAllocations, allocations: all } = nodes.columns;
+  return {
+    byId: idsOf(allocations.ids.withPrefix()),
+    byCreation: idsOf(allocations.created.slots({}, "default")),
+    jobs: new Map(
+      Array.from(allocations.versions.values(), ({ job, jobCounts, counts, liveAllocations: live }) => [
+        job.id,
+        {
+          ids: idsOf(allocations.ofJob(job.namespace, job.id)).sort(),
+          counts: [jobCounts.allocations, jobCounts.liveAllocations, counts.of("run", "failed"), live],
+        },
+      ]),
+    ),
+    evaluations: [...allocations.evaluations.values()].sort().map((id) => idsOf(allocations.ofEvaluation(id)).sort()),
+    deployments: [...allocations.deployments.values()],
+    nodes: Array.from(nodes.slots(), (slot) => ({
+      ids: idsOf(allocations.ofNode(slot)).sort(),
+      sums: [usedCpuMhz, usedMemoryMib, usedDiskMib, liveAllocations, all].map((column) => column.get(slot)),
+      evictable: nodes.prioritySumsAt(slot).upTo(100),
+    })),
+  };
+}
+
+test("a restore computes the same indexes and sums as single writes, and holds nothing beyond its rows", () => {
+  const { store } = churnedRegion();
+  const restored = restoredAgain(store);
+  expect(restored.allocations.size).toBeGreaterThan(600);
+  expect(stateHash(restored)).toBe(stateHash(store));
+  expect(derived(restored)).toEqual(derived(store));
+  const { ids, columns, metrics, versions } = restored.allocations;
+  const slots = [...ids.withPrefix()];
+  const metricNumbers = slots.map((slot) => columns.metric.get(slot));
+  remove(restored, slots);
+  remove(store, [...store.allocations.ids.withPrefix()]);
+  expect(derived(restored)).toEqual(derived(store));
+  expect([versions.size, metricNumbers.some((number) => metrics.isUsed(number))]).toEqual([0, false]);
+});
+
+test("allocations that end early or lack a definition are refused even if the checksums match", () => {
+  const region = regionBook([sampleNode(0)], [sampleJob({ taskGroups: [sampleGroup({ count: 1 })] })]);
+  region.run();
+  using state = persist(region.store);
+  const blocks = [...state].flatMap((piece) => [...new BlockReader().push(piece)]);
+  const failureAfter = (damage: (content: Uint8Array) => Uint8Array): unknown => {
+    const read = restore(
+      blocks.map(({ section, content }) => block(section, section === 145 ? damage(content) : content)),
+    );
+    return read.ok ? undefined : read.failure.message;
+  };
+  expect(failureAfter((content) => content)).toBeUndefined();
+  expect(failureAfter((content) => content.subarray(0, -1))).toContain("the bytes end early");
+  // The block begins with the tag and the number of a node's definition.
+  expect(failureAfter((content) => content.with(1, 99))).toContain("which the snapshot does not contain");
+});
+
+test.each([1000, 1_000_000])("a restore does not depend on its buffer of %i bytes after reading it", (bytes) => {
+  const region = regionBook([sampleNode(0), sampleNode(1)], [sampleJob()]);
+  region.run();
+  const { store } = region;
+  using state = persist(store);
+  const [file, buffer, reader] = [Buffer.concat([...state]), Buffer.alloc(bytes), new SnapshotReader()];
+  for (let at = 0; at < file.length; at += bytes) {
+    reader.push(buffer.subarray(0, file.copy(buffer, 0, at)));
+    buffer.fill(0);
+  }
+  const whole = (from: Store): unknown[] =>
+    Array.from(from.allocations.created.slots(), (slot) => readAllocation(from, slot));
+  expect(JSON.stringify(whole(orThrow(reader.finish())))).toBe(JSON.stringify(whole(restoredAgain(store))));
 });

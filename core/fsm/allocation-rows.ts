@@ -24,9 +24,10 @@ const BASE = 7;
 const ROW = 8;
 
 const ID_WORDS = 4;
-const NO_BYTES = new Uint8Array(0);
-/** The encoder copies this many rows from the columns at once, which is much faster than reading single cells. */
-const BATCH_ROWS = 128;
+/** This many rows are copied from or to the columns at once, which is much faster than handling single cells. */
+const BATCH_ROWS = 256;
+/** The distance between columns in a batch. With a power of two, they would evict each other from the processor's cache. */
+const STRIDE = BATCH_ROWS + 8;
 
 /**
  * The numeric cells of a row. The cells that change most often come first, so that the bit mask of changed cells
@@ -69,6 +70,7 @@ const sharedKinds: Partial<Record<(typeof cells)[number], number>> = {
   metric: METRIC,
   node: NODE,
 };
+const kinds = cells.map((name) => sharedKinds[name] ?? 0);
 
 /** Encodes the allocations of a frozen state in blocks of about `blockBytes`. */
 export function* allocationBlocks(store: FrozenStore, blockBytes: number): Generator<Uint8Array> {
@@ -184,56 +186,69 @@ function writeMetric(writer: ByteWriter, { metric, nodes }: SharedMetric): void 
   writer.bytes(nodes);
 }
 
-/** Returns the number under which the store keeps a shared value, and counts one more use of it. */
-type Use = () => number;
-
-/** Returns a `Use` that adds a shared value to the store with `first`, and counts each later use with `again`. */
-function lazyUse(first: Use, again: (number: number) => number): Use {
-  let number: number | undefined;
-  return () => (number = number === undefined ? first() : again(number));
-}
-
-/** Decodes the blocks that `allocationBlocks` wrote, in the same order. The store must already contain the jobs. */
+/**
+ * Decodes the blocks that `allocationBlocks` wrote, in the same order. The store must already contain the jobs. It has
+ * all allocations only after `finish`.
+ */
 export class AllocationDecoder {
   readonly #store: Store;
-  readonly #defined: readonly Map<number, Use>[] = Array.from({ length: BASE + 1 }, () => new Map());
-  readonly #row = new Float64Array(cells.length).fill(-1);
+  /**
+   * For each kind, the numbers or addresses of the shared values in the store, by their numbers in the snapshot. Each
+   * definition counts as one use of its value until `finish`.
+   */
+  readonly #defined: readonly Map<number, number>[] = Array.from({ length: BASE + 1 }, () => new Map());
+  /** The cells of the current row, as the snapshot has them. */
+  readonly #row = new Float64Array(CELLS).fill(-1);
+  /** The cells of `#row` with the store's numbers for shared values. A cell is -1 until it has been looked up. */
+  readonly #resolved = new Float64Array(CELLS).fill(-1);
+  readonly #batch = new Float64Array(CELLS * STRIDE);
+  readonly #ids = new Int32Array(ID_WORDS * BATCH_ROWS);
+  #count = 0;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  readBlock(reader: ByteReader): void {
+  /** Returns the number of allocations in the block. */
+  readBlock(reader: ByteReader): number {
+    const before = this.#store.allocations.slotEnd + this.#count;
     while (!reader.isDone) {
       const kind = reader.byte();
       if (kind === ROW) this.#readRow(reader);
       else if (kind === FULL_ROW || kind === FULL_ROW_WITH_SERVICES) this.#readFullRow(reader, kind !== FULL_ROW);
       else if (kind > BASE) throw new FailureError(failure("corrupt", `an item has the unknown tag ${kind}`));
       else this.#defined[kind]?.set(reader.uint(), this.#readDefinition(kind, reader));
+      if (this.#count === BATCH_ROWS) this.#flush();
     }
+    return this.#store.allocations.slotEnd + this.#count - before;
   }
 
-  #readDefinition(kind: number, reader: ByteReader): Use {
+  finish(): void {
+    const { allocations } = this.#store;
+    if (this.#count > 0) this.#flush();
+    allocations.finishRestore();
+    this.#defined[VERSION]?.forEach((number) => allocations.dropVersion(number));
+    this.#defined[EVALUATION]?.forEach((number) => allocations.evaluations.drop(number));
+    this.#defined[DEPLOYMENT]?.forEach((number) => allocations.deployments.drop(number));
+    this.#defined[METRIC]?.forEach((number) => allocations.metrics.drop(number));
+    for (const defined of this.#defined) defined.clear();
+    this.#resolved.fill(-1);
+  }
+
+  #readDefinition(kind: number, reader: ByteReader): number {
     const { allocations, nodes } = this.#store;
-    const { versions, metrics, bytes } = allocations;
     if (kind === VERSION) {
       const { job, group: name } = this.#readVersion(reader);
       const group = groupOf(job, name);
       if (!group) throw damaged(`group ${JSON.stringify(name)} of job ${JSON.stringify(job.id)}`);
-      return lazyUse(() => allocations.useVersion(job, group), versions.useAgain.bind(versions));
+      return allocations.useVersion(job, group);
     }
-    if (kind === METRIC) {
-      const value = { metric: reader.bytes().slice(), nodes: reader.bytes().slice() };
-      return lazyUse(() => metrics.add(value), metrics.useAgain.bind(metrics));
-    }
-    if (kind === BASE) {
-      const address = bytes.putBase(shortRecord(reader));
-      return () => address;
-    }
+    if (kind === METRIC)
+      return allocations.metrics.add({ metric: reader.bytes().slice(), nodes: reader.bytes().slice() });
+    if (kind === BASE) return allocations.bytes.putBase(reader.take(sharedLength(reader)));
     const id = reader.text();
-    if (kind === NODE) return lazyUse(() => nodes.slotFor(id), Number);
-    const ids = kind === EVALUATION ? allocations.evaluations : allocations.deployments;
-    return lazyUse(() => ids.use(id, () => id), ids.useAgain.bind(ids));
+    if (kind === NODE) return nodes.slotFor(id);
+    return (kind === EVALUATION ? allocations.evaluations : allocations.deployments).use(id, () => id);
   }
 
   #readVersion(reader: ByteReader): { job: Job; group: string } {
@@ -249,72 +264,68 @@ export class AllocationDecoder {
   }
 
   #readRow(reader: ByteReader): void {
-    const id = [reader.uint32(), reader.uint32(), reader.uint32(), reader.uint32()] as const;
-    for (let mask = reader.uint(), at = 0; mask !== 0; mask >>>= 1, at++)
-      if (mask & 1) this.#row[at] = this.#cell(at) + reader.int();
-    this.#restore(id, reader, true);
+    for (let word = 0; word < ID_WORDS; word++) this.#ids[this.#count * ID_WORDS + word] = reader.int32();
+    for (let mask = reader.uint(), at = 0; mask !== 0; mask >>>= 1, at++) {
+      if ((mask & 1) === 0) continue;
+      this.#row[at] = (this.#row[at] as number) + reader.int();
+      this.#resolved[at] = -1;
+    }
+    this.#addRow(reader, CELLS);
   }
 
   #readFullRow(reader: ByteReader, hasServices: boolean): void {
-    const id = [reader.uint(), reader.uint(), reader.uint(), reader.uint()] as const;
+    for (let word = 0; word < ID_WORDS; word++) this.#ids[this.#count * ID_WORDS + word] = reader.uint();
     for (const at of fullRowCells) this.#row[at] = reader.uint();
     this.#row.fill(0, FIRST_RECORD);
-    this.#restore(id, reader, hasServices);
+    this.#resolved.fill(-1);
+    this.#batch[cellAt.services * STRIDE + this.#count] = 0;
+    this.#addRow(reader, hasServices ? CELLS : cellAt.services);
   }
 
-  /** Adds the allocation whose cells have been read. `reader` is at its records. */
-  #restore(id: readonly [number, number, number, number], reader: ByteReader, hasServices: boolean): void {
-    const { allocations, services } = this.#store;
-    const row = {
-      id,
-      nameIndex: this.#cell(cellAt.nameIndex),
-      node: this.#use(NODE, cellAt.node),
-      version: this.#use(VERSION, cellAt.version),
-      evaluation: this.#use(EVALUATION, cellAt.evaluation),
-      deployment: this.#use(DEPLOYMENT, cellAt.deployment),
-      metric: this.#use(METRIC, cellAt.metric),
-      own: NO_BYTES,
-      timeMs: this.#cell(cellAt.createTimeMs),
-    };
-    const slot = this.#store.restoreAllocation(row, {
-      desired: this.#cell(cellAt.desired),
-      client: this.#cell(cellAt.client),
-      health: this.#cell(cellAt.health),
-      isReplaced: this.#cell(cellAt.isReplaced),
-      createIndex: this.#cell(cellAt.createIndex),
-      modifyIndex: this.#cell(cellAt.modifyIndex),
-      allocModifyIndex: this.#cell(cellAt.allocModifyIndex),
-      modifyTimeMs: this.#cell(cellAt.modifyTimeMs),
-      own: this.#readRecord(reader, cellAt.own),
-      control: this.#readRecord(reader, cellAt.control),
-      details: this.#readRecord(reader, cellAt.details),
-    });
-    allocations.columns.services.set(slot, hasServices ? this.#readRecord(reader, cellAt.services) : 0);
-    services.restore(slot);
+  /** Adds the first `cellCount` cells of the current row to the batch. `reader` is at the row's records. */
+  #addRow(reader: ByteReader, cellCount: number): void {
+    const batch = this.#batch;
+    const resolved = this.#resolved;
+    const row = this.#count++;
+    for (let at = 0; at < cellCount; at++) if (resolved[at] === -1) this.#resolve(at);
+    for (let at = 0; at < FIRST_RECORD; at++) batch[at * STRIDE + row] = resolved[at] as number;
+    for (let at = FIRST_RECORD; at < cellCount; at++)
+      batch[at * STRIDE + row] = this.#readRecord(reader, (resolved[at] as number) | 0);
   }
 
-  /** Stores a record and returns its address. */
-  #readRecord(reader: ByteReader, at: number): number {
+  #resolve(at: number): void {
+    const cell = this.#row[at] as number;
+    const kind = at >= FIRST_RECORD && cell !== 0 ? BASE : (kinds[at] as number);
+    this.#resolved[at] = kind === 0 ? cell : this.#lookUp(kind, cell);
+  }
+
+  #lookUp(kind: number, number: number): number {
+    const found = this.#defined[kind]?.get(number);
+    if (found === undefined) throw damaged(`a value of kind ${kind}`);
+    return found;
+  }
+
+  /** Stores a record and returns its address. `base` is 0 if the snapshot has the whole record. */
+  #readRecord(reader: ByteReader, base: number): number {
     const { bytes } = this.#store.allocations;
-    if (this.#cell(at) !== 0) return bytes.putPatch(this.#use(BASE, at), shortRecord(reader));
+    if (base !== 0) return bytes.readPatch(base, reader, sharedLength(reader));
     const length = reader.uint();
     return length === 0 ? 0 : bytes.put(reader.take(length));
   }
 
-  #cell(at: number): number {
-    return this.#row[at] as number;
-  }
-
-  #use(kind: number, at: number): number {
-    const use = this.#defined[kind]?.get(this.#cell(at));
-    if (use === undefined) throw damaged(`a value of kind ${kind}`);
-    return use();
+  #flush(): void {
+    const count = this.#count;
+    const valuesAt = (at: number): Float64Array => this.#batch.subarray(at * STRIDE, at * STRIDE + count);
+    const columns = new Map(cells.map((name, at) => [name, valuesAt(at)]));
+    this.#store.restoreAllocations({ count, idWords: this.#ids.subarray(0, count * ID_WORDS), columns });
+    this.#count = 0;
   }
 }
 
-function shortRecord(reader: ByteReader): Uint8Array {
-  const record = reader.bytes();
-  if (record.length <= BASE_BYTES_MAX) return record;
+/** Reads the length of a base or a patch. */
+function sharedLength(reader: ByteReader): number {
+  const length = reader.uint();
+  if (length <= BASE_BYTES_MAX) return length;
   throw new FailureError(failure("corrupt", `a shared record has more than ${BASE_BYTES_MAX} bytes`));
 }
 

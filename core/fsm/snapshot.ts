@@ -424,6 +424,7 @@ export class SnapshotReader {
   #read({ section: number, content }: Block): void {
     if (this.#isWhole) throw corrupt("bytes follow the end");
     if (this.sections.size === 0 && number !== HEAD) throw corrupt("this is not a snapshot of Drover");
+    if (!holdsAllocations(number)) this.#allocations.finish();
     this.#isWhole = number === END;
     if (this.#isWhole) return;
     const [name, count] = this.#readRows(number, new ByteReader(content));
@@ -437,11 +438,13 @@ export class SnapshotReader {
     if (number === NEWEST_TYPE) return readNewestType(store, reader);
     if (number === INDEXES) return restoreIndexes(store, reader);
     if (number === RESTORATION || number === RESTORE_PART) return readRestoration(store, number, reader);
-    if (number !== ALLOCATIONS && number !== FULL_ALLOCATIONS) return restoreRows(store, number, reader, this.#jobs);
-    const before = store.allocations.slotEnd;
-    this.#allocations.readBlock(reader);
-    return ["Allocation", store.allocations.slotEnd - before];
+    if (holdsAllocations(number)) return ["Allocation", this.#allocations.readBlock(reader)];
+    return restoreRows(store, number, reader, this.#jobs);
   }
+}
+
+function holdsAllocations(number: number): boolean {
+  return number === ALLOCATIONS || number === FULL_ALLOCATIONS;
 }
 
 type RowsRead = readonly [type: string, count: number];

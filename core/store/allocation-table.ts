@@ -17,7 +17,6 @@ import { Links } from "./links.ts";
 import { NumberPool } from "./number-pool.ts";
 import { hostPorts, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
 import { placementOf } from "./placement-batch.ts";
-import type { RestoredColumns } from "./restored-columns.ts";
 import { rowKey } from "./row-table.ts";
 import { SharedValues } from "./shared-values.ts";
 import { UuidIndex, type UuidWords } from "./uuid-index.ts";
@@ -77,6 +76,21 @@ export interface AllocationColumns {
   readonly services: Column;
 }
 
+/** Rows from a snapshot, by column. The shared values and the records that they refer to are already stored. */
+export interface RestoredRows {
+  readonly count: number;
+  /** Four words for each row. */
+  readonly idWords: Int32Array;
+  readonly columns: ReadonlyMap<keyof AllocationColumns, Float64Array>;
+}
+
+/**
+ * A restore adds this many rows at once to the order of ids, and to the order of creation. Larger batches are faster,
+ * but block the event loop for longer. The order of creation needs a search for each row if slots have been reused.
+ */
+const ID_BATCH_ROWS = 131_072;
+const CREATION_BATCH_ROWS = 16_384;
+
 /**
  * The allocations, stored as columns of numbers. Code that makes decisions reads these columns by slot. A whole
  * `Allocation` object is created only to answer an API request (`readAllocation`). Only `Store` may write here, because
@@ -99,6 +113,8 @@ export class AllocationTable {
   readonly #slots = new NumberPool();
   /** The number of slots for which all columns have room. */
   #reserved = 0;
+  /** The number of restored rows at the end of the table that are not yet in `created`. */
+  #unordered = 0;
   readonly #byJob = new Links();
   readonly #byNode = new Links();
   readonly #byEvaluation = new Links();
@@ -254,22 +270,24 @@ export class AllocationTable {
     this.#slots.giveBack(slot);
   }
 
-  /** Adds a row with the values that a snapshot contains. */
-  restore(row: NewAllocation, restored: RestoredColumns): number {
-    const slot = this.#add(row, restored.createIndex);
-    const { columns } = this;
-    columns.desired.set(slot, restored.desired);
-    columns.client.set(slot, restored.client);
-    columns.health.set(slot, restored.health);
-    columns.isReplaced.set(slot, restored.isReplaced);
-    columns.modifyIndex.set(slot, restored.modifyIndex);
-    columns.allocModifyIndex.set(slot, restored.allocModifyIndex);
-    columns.modifyTimeMs.set(slot, restored.modifyTimeMs);
-    columns.own.set(slot, restored.own);
-    columns.control.set(slot, restored.control);
-    columns.details.set(slot, restored.details);
-    this.#count(slot, 1);
-    return slot;
+  /**
+   * Appends rows to a table from which none have been removed. Each row counts as one more use of its shared values.
+   * Call `finishRestore` after the last rows.
+   */
+  restore({ count, idWords, columns }: RestoredRows): void {
+    const first = this.slotEnd;
+    while (this.#reserved < first + count) this.#reserve();
+    this.ids.store(first, idWords);
+    for (const [name, values] of columns) this.columns[name].setRange(first, values);
+    for (let left = count; left > 0; left--) this.#adopt(this.#slots.take());
+    this.#unordered += count;
+    if (this.#unordered >= CREATION_BATCH_ROWS) this.#orderByCreation();
+    if (this.slotEnd - this.size >= ID_BATCH_ROWS) this.#orderById();
+  }
+
+  finishRestore(): void {
+    if (this.#unordered > 0) this.#orderByCreation();
+    if (this.slotEnd > this.size) this.#orderById();
   }
 
   setStatuses(slot: number, desired: DesiredStatus, client: ClientStatus): void {
@@ -326,6 +344,26 @@ export class AllocationTable {
     this.created.add(slot);
     this.#link(slot);
     return slot;
+  }
+
+  #orderByCreation(): void {
+    this.created.addAll(this.slotEnd - this.#unordered, this.#unordered);
+    this.#unordered = 0;
+  }
+
+  #orderById(): void {
+    this.ids.insertStored(this.size, this.slotEnd - this.size);
+  }
+
+  /** Counts and links a restored row. */
+  #adopt(slot: number): void {
+    const { columns } = this;
+    this.versions.useAgain(columns.version.get(slot));
+    this.evaluations.useAgain(columns.evaluation.get(slot));
+    this.deployments.useAgain(columns.deployment.get(slot));
+    this.metrics.useAgain(columns.metric.get(slot));
+    this.#link(slot);
+    this.#count(slot, 1);
   }
 
   #reserve(): void {

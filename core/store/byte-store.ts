@@ -1,5 +1,5 @@
 import { assert } from "#core/base";
-import type { ByteWriter } from "#core/wire";
+import type { ByteReader, ByteWriter } from "#core/wire";
 import { applyPatch, writePatch } from "./patch.ts";
 
 const UNIT_BYTES = 16;
@@ -112,21 +112,25 @@ export class ByteStore extends FrozenBytes {
     if (base !== undefined) {
       const baseAt = offsetOf(base) + HEAD_BYTES + LINK_BYTES;
       const length = writePatch(this.#patch, bytes.length * PATCH_SHARE, this.chunkOf(base), baseAt, bytes);
-      if (length >= 0) return this.putPatch(base, this.#patch, length);
+      if (length >= 0) return this.#putPatch(base, this.#patch, length);
     }
-    return this.putPatch(this.putBase(bytes), NOTHING);
+    return this.#putPatch(this.putBase(bytes), NOTHING, 0);
   }
 
-  /** Stores a base, which lives until the last record that `putPatch` makes from it is freed. */
+  /** Stores a base, which lives until the last record that is made from it is freed. */
   putBase(bytes: Uint8Array): number {
     const address = this.#write(BASE, 0, bytes, bytes.length);
     this.#bases.set(bytes.length, address);
     return address;
   }
 
-  putPatch(base: number, patch: Uint8Array, length = patch.length): number {
+  /** Stores the next `length` bytes of `reader` as a patch to a base, and returns the address of the record. */
+  readPatch(base: number, reader: ByteReader, length: number): number {
     this.#countUses(base, 1);
-    return length === 0 ? base : this.#write(PATCH, base, patch, length);
+    if (length === 0) return base;
+    const address = this.#begin(PATCH, base, length);
+    reader.copyTo(this.chunkOf(address), offsetOf(address) + HEAD_BYTES + LINK_BYTES, length);
+    return address;
   }
 
   /** Frees a record. Its memory is used again only after `recycle` was called twice. */
@@ -152,19 +156,30 @@ export class ByteStore extends FrozenBytes {
     return new FrozenBytes(this.chunks.slice());
   }
 
+  #putPatch(base: number, patch: Uint8Array, length: number): number {
+    this.#countUses(base, 1);
+    return length === 0 ? base : this.#write(PATCH, base, patch, length);
+  }
+
   #countUses(base: number, change: 1 | -1): number {
     const uses = this.linkOf(base) + change;
     setWord(this.#writable(base), offsetOf(base) + HEAD_BYTES, uses);
     return uses;
   }
 
-  #write(kind: number, link: number, content: Uint8Array, length: number): number {
+  /** Makes room for a record and writes its head. */
+  #begin(kind: number, link: number, length: number): number {
     const address = this.#take(unitsOf(kind, length));
     const chunk = this.#writable(address);
-    const at = offsetOf(address);
-    setWord(chunk, at, length | (kind << 20));
-    if (kind !== WHOLE) setWord(chunk, at + HEAD_BYTES, link);
-    const from = at + headBytesOf(kind);
+    setWord(chunk, offsetOf(address), length | (kind << 20));
+    if (kind !== WHOLE) setWord(chunk, offsetOf(address) + HEAD_BYTES, link);
+    return address;
+  }
+
+  #write(kind: number, link: number, content: Uint8Array, length: number): number {
+    const address = this.#begin(kind, link, length);
+    const chunk = this.chunkOf(address);
+    const from = offsetOf(address) + headBytesOf(kind);
     if (length === content.length) chunk.set(content, from);
     else for (let each = 0; each < length; each++) chunk[from + each] = content[each] as number;
     return address;
@@ -232,5 +247,8 @@ function wordAt(chunk: Uint8Array, at: number): number {
 }
 
 function setWord(chunk: Uint8Array, at: number, word: number): void {
-  for (let each = 0; each < 4; each++) chunk[at + each] = word >>> (8 * each);
+  chunk[at] = word;
+  chunk[at + 1] = word >>> 8;
+  chunk[at + 2] = word >>> 16;
+  chunk[at + 3] = word >>> 24;
 }

@@ -48,6 +48,16 @@ export class Column {
     this.#writable(slot >> SHIFT)[slot & MASK] = value;
   }
 
+  /** Sets the values from a slot on. */
+  setRange(slot: number, values: Cells): void {
+    for (let done = 0; done < values.length; ) {
+      const at = (slot + done) & MASK;
+      const part = values.subarray(done, done + CHUNK_ROWS - at);
+      this.#writable((slot + done) >> SHIFT).set(part, at);
+      done += part.length;
+    }
+  }
+
   add(slot: number, delta: number): void {
     const chunk = this.#writable(slot >> SHIFT);
     chunk[slot & MASK] = (chunk[slot & MASK] as number) + delta;

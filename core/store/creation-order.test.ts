@@ -80,6 +80,21 @@ describe("the creation order", () => {
   });
 });
 
+test.each([1, 2 ** 32 - 10])("batches with indexes from %i on give the same order as single rows", (lowest) => {
+  const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(4)];
+  const newOrder = (): CreationOrder => new CreationOrder(createIndex, ids, (slot) => `n${slot % 1000}`);
+  const [single, batched] = [newOrder(), newOrder()];
+  createIndex.reserve(3000);
+  for (let slot = 0; slot < 3000; slot++) {
+    createIndex.set(slot, lowest + Math.floor(slot / 200) + random.below(4));
+    ids.insert(uuidWordsAt(random.bytes(16), 0), slot);
+    single.add(slot);
+  }
+  for (const first of [0, 1000, 2000]) batched.addAll(first, 1000);
+  expect([...batched.slots()]).toEqual([...single.slots()]);
+  expect([...batched.slots({}, "n500")]).toEqual(expect.arrayContaining([500, 1500, 2500]));
+});
+
 test("a walk through one namespace finds its slots, and skips most of the others", () => {
   const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(3)];
   const isRare = (slot: number): boolean => slot % 20_000 === 7000;

@@ -1,5 +1,6 @@
 import { assert, sortedLazily } from "#core/base";
 import type { Column } from "./column.ts";
+import { sortedByKey } from "./sorted-slots.ts";
 import { type UuidIndex, type UuidWords, uuidWords } from "./uuid-index.ts";
 import type { Walk } from "./walk.ts";
 
@@ -52,6 +53,17 @@ export class CreationOrder {
     this.#insert(slot, part, at).namespaces.add(this.#namespaceAt(slot));
   }
 
+  /** Adds consecutive slots. Sorting them first lets most of them be appended without a search. */
+  addAll(firstSlot: number, count: number): void {
+    const slots = this.#sorted(firstSlot, count);
+    const last = this.#parts.at(-1);
+    const lastSlot = last?.slots[last.length - 1];
+    const earlier =
+      lastSlot === undefined ? 0 : countWhile(count, (at) => this.compare(slots[at] as number, lastSlot) < 0);
+    for (let at = 0; at < earlier; at++) this.add(slots[at] as number);
+    for (let at = earlier; at < count; ) at += this.#append(slots.subarray(at));
+  }
+
   /** Removes a slot. Its row must still have the values with which it was added. */
   remove(slot: number): void {
     const { part, at } = this.#find((other) => this.compare(other, slot) < 0);
@@ -91,6 +103,31 @@ export class CreationOrder {
 
   compare(left: number, right: number): number {
     return this.#createIndex.get(left) - this.#createIndex.get(right) || this.#ids.compareSlots(left, right);
+  }
+
+  #sorted(firstSlot: number, count: number): Int32Array {
+    let sorted = this.#ids.sorted(firstSlot, count);
+    // A key has 32 bits, so an index beyond that needs a second round for its higher bits.
+    for (let unit = 1, highest = 1; unit <= highest; unit *= 2 ** 32) {
+      for (let at = 0; at < count; at++) {
+        const index = this.#createIndex.get(sorted.slots[at] as number);
+        highest = Math.max(highest, index);
+        sorted.keys[at] = index / unit;
+      }
+      sorted = sortedByKey(sorted);
+    }
+    return sorted.slots;
+  }
+
+  /** Appends as many of the slots as fit into one part, and returns how many these were. */
+  #append(slots: Int32Array): number {
+    const part = (this.#parts[this.#end().part] ??= emptyPart());
+    const count = Math.min(slots.length, PART_SLOTS - part.length);
+    for (let at = 0; at < count; at++) {
+      part.slots[part.length++] = slots[at] as number;
+      part.namespaces.add(this.#namespaceAt(slots[at] as number));
+    }
+    return count;
   }
 
   #compareWith(slot: number, { createIndex, id }: Key): number {
@@ -149,7 +186,7 @@ export class CreationOrder {
 
   /** Inserts a slot at a position, splitting the part first if it is full. Returns the part that now holds the slot. */
   #insert(slot: number, part: number, at: number): Part {
-    const found = (this.#parts[part] ??= { slots: new Int32Array(PART_SLOTS), length: 0, namespaces: new Set() });
+    const found = (this.#parts[part] ??= emptyPart());
     if (found.length < PART_SLOTS) {
       found.slots.copyWithin(at + 1, at, found.length++);
       found.slots[at] = slot;
@@ -166,6 +203,10 @@ export class CreationOrder {
     this.#parts.splice(part + 1, 0, { slots, length: half, namespaces: namespacesOf(slots) });
     return at > half ? this.#insert(slot, part + 1, at - half) : this.#insert(slot, part, at);
   }
+}
+
+function emptyPart(): Part {
+  return { slots: new Int32Array(PART_SLOTS), length: 0, namespaces: new Set() };
 }
 
 /**

@@ -18,7 +18,7 @@ import {
 } from "#core/model";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { AdmissionTable } from "./admission-table.ts";
-import { AllocationTable, type Health, healths, type NewAllocation } from "./allocation-table.ts";
+import { AllocationTable, type Health, healths, type NewAllocation, type RestoredRows } from "./allocation-table.ts";
 import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName } from "./change.ts";
 import { tableNames } from "./change.ts";
 import { CsiTables } from "./csi-tables.ts";
@@ -32,7 +32,6 @@ import { NodeRemovals } from "./node-removals.ts";
 import { Readers } from "./readers.ts";
 import { QuotaTable } from "./quota-table.ts";
 import { noRestoration } from "./restoration.ts";
-import type { RestoredColumns } from "./restored-columns.ts";
 import { RolloutTable } from "./rollout-table.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
@@ -381,12 +380,15 @@ export class Store {
     this.allocations.columns.health.set(slot, healths.indexOf(health));
   }
 
-  /** Writes an allocation with the values that a snapshot contains. */
-  restoreAllocation(row: NewAllocation, restored: RestoredColumns): number {
-    const slot = this.allocations.restore(row, restored);
-    this.nodes.countAllocation(row.node, 1);
-    if (this.allocations.isLiveAt(slot)) this.#account(slot, 1);
-    return slot;
+  /** Adds allocations from a snapshot, like `AllocationTable.restore`, and counts their resources and services. */
+  restoreAllocations(rows: RestoredRows): void {
+    const { allocations, nodes } = this;
+    allocations.restore(rows);
+    for (let slot = allocations.slotEnd - rows.count; slot < allocations.slotEnd; slot++) {
+      nodes.countAllocation(allocations.columns.node.get(slot), 1);
+      if (allocations.isLiveAt(slot)) this.#account(slot, 1);
+      this.services.restore(slot);
+    }
   }
 
   deleteAllocation(slot: number): void {

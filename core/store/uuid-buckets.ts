@@ -1,3 +1,4 @@
+import { runEnd } from "./sorted-slots.ts";
 import type { Walk } from "./walk.ts";
 
 const BUCKET_BITS = 12;
@@ -11,6 +12,15 @@ interface Bucket {
   /** Pairs of a sort key and a slot, ordered by key. The keys are stored inline, so a search reads only this array. */
   entries: Uint32Array;
   length: number;
+}
+
+/** Slots that are ordered by id, with the first two words of each id. */
+interface SortedIds {
+  readonly slots: Int32Array;
+  readonly firsts: Uint32Array;
+  readonly seconds: Uint32Array;
+  /** Compares the whole ids of any two slots. */
+  readonly compare: (left: number, right: number) => number;
 }
 
 const noBuckets: readonly (Bucket | undefined)[] = Array.from({ length: BUCKETS }, () => undefined);
@@ -36,16 +46,27 @@ export class UuidBuckets {
 
   /** Adds a slot. Slots with the same key are ordered by `isBefore`, which compares the new slot with another one. */
   insert(first: number, second: number, slot: number, isBefore: (other: number) => boolean): void {
-    const bucket = (this.#buckets[bucketOf(first)] ??= { entries: new Uint32Array(FIRST_ENTRIES), length: 0 });
+    const bucket = this.#bucketFor(first);
     const key = keyOf(first, second);
     let at = lowerBound(bucket, key);
     while (at < bucket.length && bucket.entries[at] === key && !isBefore(bucket.entries[at + 1] as number))
       at += ENTRY_WORDS;
-    if (bucket.length === bucket.entries.length) grow(bucket);
+    if (bucket.length === bucket.entries.length) grow(bucket, 1);
     bucket.entries.copyWithin(at + ENTRY_WORDS, at, bucket.length);
     bucket.entries[at] = key;
     bucket.entries[at + 1] = slot;
     bucket.length += ENTRY_WORDS;
+  }
+
+  /**
+   * Adds slots that are ordered by id. This visits each bucket only once, whereas single insertions mostly wait for the
+   * memory of a bucket that is not in the processor's cache.
+   */
+  insertSorted(ids: SortedIds): void {
+    for (let from = 0, end = 0; from < ids.slots.length; from = end) {
+      end = runEnd(ids.firsts, from, 32 - BUCKET_BITS);
+      merge(this.#bucketFor(ids.firsts[from] as number), ids, from, end);
+    }
   }
 
   /** Removes a slot. Returns false if it is not here. */
@@ -79,6 +100,32 @@ export class UuidBuckets {
       const start = isReversed ? entries.length - 1 : 1;
       for (let at = start; at > 0 && at < entries.length; at += step * ENTRY_WORDS) yield entries[at] as number;
     }
+  }
+
+  #bucketFor(first: number): Bucket {
+    return (this.#buckets[bucketOf(first)] ??= { entries: new Uint32Array(FIRST_ENTRIES), length: 0 });
+  }
+}
+
+/** Merges the ids from `start` up to `end` into a bucket. It works backwards, so that no entry moves twice. */
+function merge(bucket: Bucket, { slots, firsts, seconds, compare }: SortedIds, start: number, end: number): void {
+  const length = bucket.length + (end - start) * ENTRY_WORDS;
+  if (length > bucket.entries.length) grow(bucket, end - start);
+  const { entries } = bucket;
+  let from = bucket.length - ENTRY_WORDS;
+  bucket.length = length;
+  for (let at = end - 1, to = length - ENTRY_WORDS; at >= start; at--, to -= ENTRY_WORDS) {
+    const slot = slots[at] as number;
+    const key = keyOf(firsts[at] as number, seconds[at] as number);
+    for (; from >= 0; from -= ENTRY_WORDS, to -= ENTRY_WORDS) {
+      const otherKey = entries[from] as number;
+      const other = entries[from + 1] as number;
+      if (otherKey < key || (otherKey === key && compare(other, slot) <= 0)) break;
+      entries[to] = otherKey;
+      entries[to + 1] = other;
+    }
+    entries[to] = key;
+    entries[to + 1] = slot;
   }
 }
 
@@ -114,10 +161,13 @@ function lowerBound({ entries, length }: Bucket, key: number): number {
   return low * ENTRY_WORDS;
 }
 
-/** Grows a bucket by a quarter. Doubling would waste memory, because all buckets fill up at about the same time. */
-function grow(bucket: Bucket): void {
+/**
+ * Grows a bucket by a quarter, or by `countMin` entries if that is more. Doubling would waste memory, because all
+ * buckets fill up at about the same time.
+ */
+function grow(bucket: Bucket, countMin: number): void {
   const count = bucket.entries.length / ENTRY_WORDS;
-  const entries = new Uint32Array((count + Math.max(FIRST_ENTRIES, count >> 2)) * ENTRY_WORDS);
+  const entries = new Uint32Array((count + Math.max(FIRST_ENTRIES, countMin, count >> 2)) * ENTRY_WORDS);
   entries.set(bucket.entries);
   bucket.entries = entries;
 }

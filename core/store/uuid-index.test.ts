@@ -25,3 +25,21 @@ test.each([
   ids.forEach((id, slot) => index.insert(id, slot));
   expect(ids.map((id) => index.findWords(id))).toEqual([...ids.keys()]);
 });
+
+// Small ranges make many ids share their bucket, their first word or their first 44 bits.
+test.each([2 ** 32, 2 ** 22, 4])("batches of ids below %i give the same index as single ids", (range) => {
+  const random = new Prng(2);
+  const [single, batched] = [new UuidIndex(), new UuidIndex()];
+  const ids: UuidWords[] = [];
+  for (const count of [1, 1500, 2, 700]) {
+    const first = ids.length;
+    for (let left = count; left > 0; left--)
+      ids.push([random.below(range), random.below(range), random.below(2 ** 32), left]);
+    batched.store(first, Int32Array.from(ids.slice(first).flat()));
+    batched.insertStored(first, count);
+  }
+  ids.forEach((id, slot) => single.insert(id, slot));
+  expect(batched.size).toBe(single.size);
+  expect([...batched.withPrefix()]).toEqual([...single.withPrefix()]);
+  expect(ids.map((id) => batched.findWords(id))).toEqual([...ids.keys()]);
+});

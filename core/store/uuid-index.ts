@@ -1,5 +1,6 @@
 import { UUID_BYTES } from "#core/base";
 import { Column, type FrozenColumn } from "./column.ts";
+import { type KeyedSlots, runEnd, sortedByKey } from "./sorted-slots.ts";
 import { UuidBuckets } from "./uuid-buckets.ts";
 import type { Walk } from "./walk.ts";
 
@@ -107,6 +108,29 @@ export class UuidIndex {
     this.#size++;
   }
 
+  /** Stores the ids of consecutive slots, with four words for each. They can be found only after `insertStored`. */
+  store(firstSlot: number, words: Int32Array): void {
+    this.#words.reserve(firstSlot * WORDS + words.length);
+    this.#words.setRange(firstSlot * WORDS, words);
+  }
+
+  /** Inserts consecutive slots whose ids have been stored. */
+  insertStored(firstSlot: number, count: number): void {
+    const { slots, keys: firsts } = this.sorted(firstSlot, count);
+    const seconds = this.#wordsOf(slots, 1);
+    this.#buckets.insertSorted({ slots, firsts, seconds, compare: (left, right) => this.compareSlots(left, right) });
+    this.#size += count;
+  }
+
+  /** Orders consecutive slots by their ids. The key of each slot is the first word of its id. */
+  sorted(firstSlot: number, count: number): KeyedSlots {
+    const slots = new Int32Array(count);
+    for (let at = 0; at < count; at++) slots[at] = firstSlot + at;
+    const sorted = sortedByKey({ slots, keys: this.#wordsOf(slots, 0) });
+    this.#sortEqualKeys(sorted);
+    return sorted;
+  }
+
   /** Removes the id of a slot. `idAt` still returns it until the slot gets another id. */
   remove(slot: number): void {
     const [first, second] = [this.#words.get(slot * WORDS) >>> 0, this.#words.get(slot * WORDS + 1) >>> 0];
@@ -144,6 +168,20 @@ export class UuidIndex {
       if (difference !== 0) return difference;
     }
     return 0;
+  }
+
+  /** Returns one word of each slot's id. */
+  #wordsOf(slots: Int32Array, word: number): Uint32Array {
+    const words = new Uint32Array(slots.length);
+    for (let at = 0; at < slots.length; at++) words[at] = this.#words.get((slots[at] as number) * WORDS + word);
+    return words;
+  }
+
+  #sortEqualKeys({ slots, keys }: KeyedSlots): void {
+    for (let from = 0, end = 0; from < slots.length; from = end) {
+      end = runEnd(keys, from);
+      if (end - from > 1) slots.subarray(from, end).sort((left, right) => this.compareSlots(left, right));
+    }
   }
 }
 

@@ -291,15 +291,28 @@ export class ByteReader {
 
   /** Reads a big-endian unsigned 32-bit integer. */
   uint32(): number {
+    return this.int32() >>> 0;
+  }
+
+  /** Reads a big-endian signed 32-bit integer, which V8 can always return without allocating memory. */
+  int32(): number {
     const at = this.#skip(4);
-    const byte = (offset: number): number => this.#bytes[at + offset] as number;
-    return ((byte(0) << 24) | (byte(1) << 16) | (byte(2) << 8) | byte(3)) >>> 0;
+    const bytes = this.#bytes;
+    const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16);
+    return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number);
   }
 
   /** Returns the next `length` bytes as a view, not a copy. */
   take(length: number): Uint8Array {
     const at = this.#skip(length);
     return this.#bytes.subarray(at, at + length);
+  }
+
+  /** Copies the next few bytes into a large array. Copying them in a loop is faster than creating a view. */
+  copyTo(target: Uint8Array, to: number, length: number): void {
+    const source = this.#bytes;
+    const from = this.#skip(length);
+    for (let at = 0; at < length; at++) target[to + at] = source[from + at] as number;
   }
 
   /** Reads a length and returns a reader for that many bytes. */
