@@ -72,7 +72,7 @@ const sharedKinds: Partial<Record<(typeof cells)[number], number>> = {
 };
 const kinds = cells.map((name) => sharedKinds[name] ?? 0);
 
-/** Encodes the allocations of a frozen state in blocks of about `blockBytes`. */
+/** Encodes the allocations of a frozen state in blocks of about `blockBytes`. Each is valid until the next one. */
 export function* allocationBlocks(store: FrozenStore, blockBytes: number): Generator<Uint8Array> {
   const encoder = new AllocationEncoder(store);
   for (let block = encoder.nextBlock(blockBytes); block.length > 0; block = encoder.nextBlock(blockBytes)) yield block;
@@ -81,14 +81,16 @@ export function* allocationBlocks(store: FrozenStore, blockBytes: number): Gener
 class AllocationEncoder {
   readonly #store: FrozenStore;
   readonly #columns: readonly FrozenStore["allocations"]["idWords"][];
-  readonly #kinds = cells.map((name) => sharedKinds[name] ?? 0);
-  readonly #defined: readonly Set<number>[] = Array.from({ length: NODE + 1 }, () => new Set());
+  readonly #writer = new ByteWriter();
+  readonly #isDefined: readonly boolean[][] = Array.from({ length: NODE + 1 }, () => []);
   /** The numbers of the bases in the snapshot, by their addresses. */
   readonly #bases = new Map<number, number>();
   /** The cells of the previous row. No cell is negative, so the first row contains all of them. */
   readonly #row = new Float64Array(cells.length).fill(-1);
+  /** The addresses of the bases of the previous row's records. */
+  readonly #rowBases = new Int32Array(CELLS).fill(-1);
   readonly #differences = new Float64Array(cells.length);
-  readonly #batch = new Float64Array(cells.length * BATCH_ROWS);
+  readonly #batch = new Float64Array(cells.length * STRIDE);
   readonly #ids = new Int32Array(ID_WORDS * BATCH_ROWS);
   #slot = 0;
 
@@ -99,62 +101,83 @@ class AllocationEncoder {
 
   nextBlock(bytes: number): Uint8Array {
     const { slotEnd, idWords } = this.#store.allocations;
-    const writer = new ByteWriter();
+    const writer = this.#writer;
     for (; this.#slot < slotEnd && writer.length < bytes; this.#slot++) {
       const row = this.#slot % BATCH_ROWS;
       if (row === 0) {
-        this.#columns.forEach((column, at) => this.#batch.set(column.range(this.#slot, BATCH_ROWS), at * BATCH_ROWS));
+        this.#columns.forEach((column, at) => this.#batch.set(column.range(this.#slot, BATCH_ROWS), at * STRIDE));
         this.#ids.set(idWords.range(this.#slot * ID_WORDS, this.#ids.length));
       }
-      if (this.#batch[cellAt.createIndex * BATCH_ROWS + row] !== 0) this.#write(writer, row);
+      if (this.#batch[cellAt.createIndex * STRIDE + row] !== 0) this.#write(writer, row);
     }
-    return writer.finish();
+    return writer.drain();
   }
 
   #write(writer: ByteWriter, row: number): void {
-    const { bytes } = this.#store.allocations;
-    const batch = this.#batch;
-    const previous = this.#row;
-    let mask = 0;
-    for (let at = 0; at < CELLS; at++) {
-      const cell = batch[at * BATCH_ROWS + row] as number;
-      const value = at < FIRST_RECORD || cell === 0 ? cell : this.#baseNumber(writer, cell | 0);
-      if (value === previous[at]) continue;
-      mask |= 1 << at;
-      this.#differences[at] = value - (previous[at] as number);
-      previous[at] = value;
-      if (this.#kinds[at] !== 0) this.#define(writer, this.#kinds[at] as number, value | 0);
-    }
+    let mask = this.#compareCells(writer, row) | this.#compareBases(writer, row);
     writer.byte(ROW);
     for (let word = 0; word < ID_WORDS; word++) writer.uint32(this.#ids[row * ID_WORDS + word] as number);
     writer.uint(mask);
     for (let at = 0; mask !== 0; mask >>= 1, at++) if (mask & 1) writer.int(this.#differences[at] as number);
+    const { bytes } = this.#store.allocations;
     for (let at = FIRST_RECORD; at < CELLS; at++) {
-      const address = (batch[at * BATCH_ROWS + row] as number) | 0;
+      const address = (this.#batch[at * STRIDE + row] as number) | 0;
       if (address === 0) writer.byte(0);
-      else if (previous[at] === 0) writer.bytes(bytes.get(address));
+      else if (this.#rowBases[at] === 0) writer.bytes(bytes.get(address));
       else bytes.writePatchOf(address, writer);
     }
   }
 
-  /** Returns the number of a record's base, and defines the base if this is its first use. */
-  #baseNumber(writer: ByteWriter, address: number): number {
+  /** Returns the mask of the cells before the records that have changed, and defines the values that they refer to. */
+  #compareCells(writer: ByteWriter, row: number): number {
+    const batch = this.#batch;
+    const previous = this.#row;
+    let mask = 0;
+    for (let at = 0; at < FIRST_RECORD; at++) {
+      const value = batch[at * STRIDE + row] as number;
+      if (value === previous[at]) continue;
+      mask |= this.#change(at, value);
+      if (kinds[at] !== 0) this.#define(writer, kinds[at] as number, value | 0);
+    }
+    return mask;
+  }
+
+  /** Returns the mask of the records whose base has changed. */
+  #compareBases(writer: ByteWriter, row: number): number {
     const { bytes } = this.#store.allocations;
-    const base = bytes.baseOf(address);
+    let mask = 0;
+    for (let at = FIRST_RECORD; at < CELLS; at++) {
+      const base = bytes.baseOf((this.#batch[at * STRIDE + row] as number) | 0);
+      if (base === this.#rowBases[at]) continue;
+      this.#rowBases[at] = base;
+      mask |= this.#change(at, this.#baseNumber(writer, base));
+    }
+    return mask;
+  }
+
+  /** Notes the new value of a cell, and returns its bit in the mask. */
+  #change(at: number, value: number): number {
+    this.#differences[at] = value - (this.#row[at] as number);
+    this.#row[at] = value;
+    return 1 << at;
+  }
+
+  /** Returns the number of the base at an address, and defines the base if this is its first use. */
+  #baseNumber(writer: ByteWriter, base: number): number {
     const known = base === 0 ? 0 : this.#bases.get(base);
     if (known !== undefined) return known;
     this.#bases.set(base, this.#bases.size + 1);
     writer.byte(BASE);
     writer.uint(this.#bases.size);
-    writer.bytes(bytes.get(base));
+    writer.bytes(this.#store.allocations.bytes.get(base));
     return this.#bases.size;
   }
 
   /** Writes the definition of a shared value, unless the snapshot already has it. */
   #define(writer: ByteWriter, kind: number, number: number): void {
-    const defined = this.#defined[kind] as Set<number>;
-    if (defined.has(number)) return;
-    defined.add(number);
+    const isDefined = this.#isDefined[kind] as boolean[];
+    if (isDefined[number] === true) return;
+    isDefined[number] = true;
     const { table } = this.#store.allocations;
     writer.byte(kind);
     writer.uint(number);

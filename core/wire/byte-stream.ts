@@ -86,6 +86,13 @@ export class ByteWriter {
     return buffer.slice(0, end);
   }
 
+  /** Returns the written bytes without copying them, and starts over. They are valid until the next write. */
+  drain(): Uint8Array {
+    const written = this.#buffer.subarray(this.#from, this.#length);
+    this.#length = this.#from;
+    return written;
+  }
+
   byte(value: number): void {
     this.#reserve(1);
     this.#buffer[this.#length++] = value;
