@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { err, failureOf, type Logger, ok, type Result } from "#core/base";
-import { type Allocation, type ClientStatus, hasEnded, isBatchJob, type TaskGroup } from "#core/model";
+import { type Allocation, type ClientStatus, hasEnded, isBatchJob } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import type { AllocSnapshot } from "#core/runner";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
@@ -8,6 +8,7 @@ import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import { sleep } from "#client/waiting";
 import { desiredStateKey } from "./desired-state.ts";
+import { groupIn, isInTheWayOf, needsNodeAlone } from "./occupancy.ts";
 import type { RegionMemory } from "./region-memory.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
@@ -173,7 +174,9 @@ export class Allocations {
   async #apply(batch: AllocationBatch): Promise<void> {
     const { clock, timers } = this.#options.environment;
     let endMs = clock.monotonicMs() + SLICE_MS;
-    for (const allocation of batch.changed) {
+    // Stops come first, so that a new allocation knows which ones it has to wait for.
+    const rank = ({ desiredStatus }: Allocation): number => Number(desiredStatus === "run");
+    for (const allocation of batch.changed.toSorted((one, other) => rank(one) - rank(other))) {
       // The next agent gets the remaining allocations from the servers.
       if (this.#isDetached) return;
       this.#take(allocation, batch.traceParents?.[allocation.evalId]);
@@ -336,7 +339,7 @@ export class Allocations {
   /** Begins a new allocation as soon as the allocations whose place it takes have ended. */
   #begin(runner: AllocRunner): void {
     if (!runner.isWanted) return runner.stop(true);
-    const occupant = this.#occupantOf(runner.allocation);
+    const occupant = this.#occupantOf(runner.allocation) ?? this.#unnamedOccupantOf(runner.allocation);
     if (occupant) return this.#wait(occupant, runner);
     const previous = this.#dataSourceOf(runner.allocation);
     if (previous) this.#replace(previous, runner, false);
@@ -360,6 +363,14 @@ export class Allocations {
       if (occupant) return occupant;
     }
     return undefined;
+  }
+
+  /**
+   * Finds an allocation in the way that the servers have not named as the predecessor. They name none when a stopped
+   * job is run again, or when a system job returns to a node that was down.
+   */
+  #unnamedOccupantOf(allocation: Allocation): AllocRunner | undefined {
+    return needsNodeAlone(allocation) ? [...this.all].find((runner) => isInTheWayOf(runner, allocation)) : undefined;
   }
 
   #wait({ allocation: { id } }: AllocRunner, runner: AllocRunner): void {
@@ -479,8 +490,4 @@ function withListedEnd(report: AllocReport): AllocReport {
   if (!isListedAsFinished(report.allocation) || report.status.status === clientStatus) return report;
   const status = clientStatus === "failed" ? "failed" : "complete";
   return { ...report, status: { status, description: clientDescription } };
-}
-
-function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
-  return job?.taskGroups?.find(({ name }) => name === taskGroup);
 }

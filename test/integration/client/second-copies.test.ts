@@ -1,0 +1,66 @@
+/** These tests check that a task does not start again while an earlier copy of it is still ending. */
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { type Allocation, type Job, NetworkResource, Port } from "#core/model";
+import { empty } from "#core/schema";
+import type { ClientNode } from "#client/node";
+import {
+  allocationOf,
+  clientConfig,
+  eventually,
+  jobOf,
+  RememberingServers,
+  shellTask,
+  startClient,
+} from "#test/clients";
+
+const config = clientConfig();
+const servers = new RememberingServers();
+let client: ClientNode;
+let lastId = 0;
+
+beforeAll(async () => {
+  client = await startClient({ config, link: servers });
+});
+
+afterAll(async () => {
+  await client.leave({ stopTasks: true, killTimeoutCapMs: 100, deadlineMs: 5000, removeFiles: true });
+  rmSync(dirname(config.stateDirectory), { recursive: true });
+});
+
+const slow = shellTask("main", "trap '' INT; : >up; until [ -e go ]; do sleep 0.05; done", { killTimeoutNs: 30e9 });
+const newId = (): string => `00000000-0000-4000-8000-${String(++lastId).padStart(12, "0")}`;
+const pathIn = ({ id }: Allocation, name: string): string => join(config.allocDirectory, id, "main", name);
+const isUp = (allocation: Allocation) => eventually("the task runs", () => existsSync(pathIn(allocation, "up")));
+const letEnd = (allocation: Allocation): void => writeFileSync(pathIn(allocation, "go"), "");
+
+async function run(job: Job): Promise<Allocation> {
+  const allocation = allocationOf(newId(), job);
+  servers.place(allocation);
+  await isUp(allocation);
+  return allocation;
+}
+
+const networks = [empty(NetworkResource, { reservedPorts: [empty(Port, { label: "http", value: 21234 })] })];
+
+test.each<[string, Job]>([
+  ["a system job", { ...jobOf("system", "service", [slow]), type: "system" }],
+  ["a group with a static port", jobOf("static", "service", [slow], { networks })],
+])("a new allocation of %s waits for a stopped one that it does not name as its predecessor", async (_, job) => {
+  const old = await run(job);
+  const next = allocationOf(newId(), job);
+  servers.place(next, { ...old, desiredStatus: "stop" });
+  await eventually("the stop has arrived", () => client.allocations.get(old.id)?.isStopping);
+  expect((await eventually("the new one has arrived", () => client.allocations.get(next.id))).hasBegun).toBe(false);
+  letEnd(old);
+  await isUp(next);
+});
+
+test("a new allocation of another service does not wait for a stopped one", async () => {
+  const job = jobOf("plain", "service", [slow]);
+  const old = await run(job);
+  servers.stop(old);
+  await run(job);
+  expect(client.allocations.get(old.id)?.isDone).toBe(false);
+});
