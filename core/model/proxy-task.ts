@@ -42,6 +42,13 @@ export function proxiesIn({ services, tasks }: TaskGroup): GroupProxy[] {
   });
 }
 
+const DRAIN_LIMIT_NS = 10e9;
+
+/** The longest time for which a stop waits until the proxies of an allocation have finished their requests. */
+export function drainLimitNsOf(group: TaskGroup): number {
+  return proxiesIn(group).length > 0 ? DRAIN_LIMIT_NS : 0;
+}
+
 /** Returns the key of the node metadata that names the image of a proxy task, unless the job names its own image. */
 export function imageMetaOf({ kind, config }: Task): string | undefined {
   const image = kind.startsWith("connect-") ? config?.["image"] : undefined;

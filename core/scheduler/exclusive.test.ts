@@ -97,6 +97,25 @@ describe("with stop_on_client_after", () => {
     expect(region.store.latestDeployment("default", "web")).toMatchObject({ jobVersion: 1, status: "successful" });
   });
 
+  test.each([
+    ["the shutdown delay of a task", [sampleTask({ shutdownDelayNs: 90e9 })]],
+    [
+      "a leader, another task and a sidecar, which are stopped one after the other",
+      [
+        sampleTask({ name: "leader", killTimeoutNs: 30e9, leader: true }),
+        sampleTask({ name: "other", killTimeoutNs: 30e9 }),
+        sampleTask({ name: "sidecar", killTimeoutNs: 30e9, lifecycle: { hook: "prestart", sidecar: true } }),
+      ],
+    ],
+  ])("the replacement also waits for %s", async (_, tasks) => {
+    const region = await onFirst({}, { ...exclusive, tasks });
+    region.cut(1);
+    await region.pass(180);
+    expect(region.statuses()).toEqual(["1 run unknown"]);
+    await region.pass(60);
+    expect(region.statuses()).toEqual(["1 stop lost", "2 run running"]);
+  });
+
   test("an allocation keeps running if its new version fits nowhere", async () => {
     const region = await onFirst({}, exclusive);
     await run(region, {}, { tasks: [sampleTask({ resources: empty(Resources, { cpu: 100, memoryMb: 1e7 }) })] });

@@ -1,4 +1,4 @@
-import { hasEnded, isSystemJob, type TaskGroup } from "#core/model";
+import { drainLimitNsOf, hasEnded, isSystemJob, type Task, type TaskGroup } from "#core/model";
 import type { Store } from "./store.ts";
 
 /** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
@@ -14,13 +14,27 @@ interface AbsenceRules {
  * `stop_on_client_after`, the node stops the tasks by itself. They are replaced only after that, so that they never run
  * twice.
  */
-export function absenceRules({ disconnect, tasks, shutdownDelayNs }: TaskGroup): AbsenceRules | undefined {
+export function absenceRules(group: TaskGroup): AbsenceRules | undefined {
+  const { disconnect } = group;
   if (disconnect === null) return undefined;
   const { lostAfterNs, stopOnClientAfterNs, replace } = disconnect;
   if (lostAfterNs > 0) return { limitMs: lostAfterNs / 1e6, isReplaced: replace ?? true };
   if (stopOnClientAfterNs === null) return undefined;
-  const killTimeoutNs = Math.max(0, ...(tasks ?? []).map((task) => task.killTimeoutNs ?? 0));
-  return { limitMs: (stopOnClientAfterNs + killTimeoutNs + (shutdownDelayNs ?? 0)) / 1e6, isReplaced: false };
+  return { limitMs: (stopOnClientAfterNs + longestStopNs(group)) / 1e6, isReplaced: false };
+}
+
+/** The longest time that a node needs to stop a group. It stops the leader, then the other tasks, then the sidecars. */
+function longestStopNs(group: TaskGroup): number {
+  const tasks = group.tasks ?? [];
+  const stepOf = ({ leader, lifecycle }: Task): string =>
+    leader ? "leader" : lifecycle?.sidecar ? "sidecar" : "other";
+  const stepNs = (step: string): number =>
+    Math.max(
+      0,
+      ...tasks.filter((task) => stepOf(task) === step).map((task) => task.shutdownDelayNs + task.killTimeoutNs),
+    );
+  const delayNs = Math.max(group.shutdownDelayNs ?? 0, drainLimitNsOf(group));
+  return delayNs + stepNs("leader") + stepNs("other") + stepNs("sidecar");
 }
 
 /**
