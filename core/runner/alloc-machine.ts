@@ -19,6 +19,8 @@ export interface AllocRules {
   readonly maxRunDurationNs: number;
   /** The maximum time that a stop waits for proxies to drain. To end the wait early, fire the timer `drain`. */
   readonly drainLimitNs?: number;
+  /** Whether a failure shows only after all tasks have ended, because the servers replace a failed allocation. */
+  readonly isExclusive?: boolean;
 }
 
 export interface AllocSnapshot {
@@ -89,6 +91,8 @@ export class AllocMachine {
       states,
       this.#mains().some(hasBegun) || [...this.tasks].some(({ phase }) => phase === "paused"),
     );
+    if (computed.status === "failed" && this.#rules.isExclusive && !this.isDone)
+      return { status: "running", description: "A task has failed, and the other tasks are ending" };
     if (!this.#hasOutrun || computed.status !== "complete") return computed;
     return { status: "complete", description: MAX_RUN_EXCEEDED };
   }

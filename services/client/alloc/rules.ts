@@ -7,6 +7,7 @@ export function rulesOf(group: TaskGroup): AllocRules {
     shutdownDelayNs: group.shutdownDelayNs ?? 0,
     maxRunDurationNs: group.maxRunDurationNs ?? 0,
     drainLimitNs: drainLimitNsOf(group),
+    isExclusive: (group.disconnect?.stopOnClientAfterNs ?? null) !== null,
   };
 }
 

@@ -2,7 +2,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Allocation, type Job, NetworkResource, Port } from "#core/model";
+import { type Allocation, DisconnectStrategy, type Job, NetworkResource, Port } from "#core/model";
 import { empty } from "#core/schema";
 import type { ClientNode } from "#client/node";
 import {
@@ -63,4 +63,15 @@ test("a new allocation of another service does not wait for a stopped one", asyn
   servers.stop(old);
   await run(job);
   expect(client.allocations.get(old.id)?.isDone).toBe(false);
+});
+
+test("with stop_on_client_after, a failure is reported only when all tasks have ended", async () => {
+  const disconnect = empty(DisconnectStrategy, { stopOnClientAfterNs: 600e9 });
+  const failing = shellTask("failing", "until [ -e ../main/up ]; do sleep 0.05; done; exit 1");
+  const allocation = await run(jobOf("exclusive", "service", [slow, failing], { disconnect }));
+  const update = () => servers.updates.get(allocation.id);
+  await eventually("one task has failed", () => update()?.taskStates["failing"]?.failed);
+  expect(update()?.clientStatus).toBe("running");
+  letEnd(allocation);
+  await eventually("the allocation has failed", () => update()?.clientStatus === "failed");
 });
