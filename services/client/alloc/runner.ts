@@ -216,7 +216,8 @@ export class AllocRunner {
   giveUp(): void {
     this.#allocation = { ...this.#allocation, clientStatus: "lost" };
     this.#store.writeAllocation(this.#allocation);
-    this.stop(false);
+    if (this.isUnsure) this.stopIfUnwanted();
+    else this.stop(false);
   }
 
   restart(task: string): void {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -38,4 +38,24 @@ test.runIf(rootComponents())("the next agent knows of a contact that happened wh
   await time.pass(15_000);
   expect(giveUp).toHaveBeenCalledOnce();
   expect(logger.lines).toEqual([expect.stringContaining("has recorded no answer from a server for 25 s")]);
+});
+
+test.each([
+  ["a restart of the machine", false],
+  ["a power failure that has emptied the file", true],
+])("after %s, allocations stop at once, because the time without contact is unknown", (_, isEmptied) => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), "drover-contact-"));
+  onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
+  const runner = { allocation: { name: "web" }, stopWithoutServerNs: 25e9, isWanted: true, giveUp: vi.fn() };
+  const options = { stateDirectory, timers: new ManualTime(), logger: new MemoryLogger(), uptimeMs: () => 5000 };
+  const open = (boot: string): ServerContact => {
+    const contact = orThrow(ServerContact.open({ ...options, boot }));
+    contact.watch({ all: [runner as unknown as AllocRunner] });
+    return contact;
+  };
+  open("a").reached();
+  expect(runner.giveUp).not.toHaveBeenCalled();
+  if (isEmptied) writeFileSync(join(stateDirectory, "contact.json"), "");
+  open("b");
+  expect(runner.giveUp).toHaveBeenCalledOnce();
 });

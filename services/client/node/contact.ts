@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Logger, Result, TimerHandle, Timers } from "#core/base";
 import { ok } from "#core/base";
@@ -51,13 +52,14 @@ export class ServerContact {
 
   static open(options: ServerContactOptions): Result<ServerContact> {
     const path = join(options.stateDirectory, "contact.json");
+    const hadContact = existsSync(path);
     const read = readOrSetAside(path, VERSIONS, options.logger);
     if (!read.ok) return read;
     const stored = read.value as Stored | undefined;
     const nowMs = options.uptimeMs();
-    // The stored uptime means nothing after a reboot, so the time without contact counts from the boot.
-    const lastMs = stored === undefined ? nowMs : stored.boot === options.boot ? Math.min(stored.uptimeMs, nowMs) : 0;
-    return ok(new ServerContact(options, path, lastMs));
+    if (stored?.boot === options.boot) return ok(new ServerContact(options, path, Math.min(stored.uptimeMs, nowMs)));
+    // No reliable clock says how long the machine was off, so the servers may already have replaced the allocations.
+    return ok(new ServerContact(options, path, hadContact ? -Infinity : nowMs));
   }
 
   /** Starts watching. Allocations from an earlier agent may already have exceeded their limit. */
@@ -101,9 +103,10 @@ export class ServerContact {
 
   #stop(runner: AllocRunner, silentMs: number): void {
     const { id, name } = runner.allocation;
-    const seconds = Math.round(silentMs / 1000);
-    const message = `the node has recorded no answer from a server for ${seconds} s, so ${name} stops`;
-    this.#options.logger.log("warn", message, { allocId: id });
+    const reason = Number.isFinite(silentMs)
+      ? `the node has recorded no answer from a server for ${Math.round(silentMs / 1000)} s`
+      : "the time since a server last answered is unknown, as after a restart of the machine";
+    this.#options.logger.log("warn", `${reason}, so ${name} stops`, { allocId: id });
     runner.giveUp();
   }
 

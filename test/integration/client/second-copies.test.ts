@@ -1,10 +1,11 @@
 /** These tests check that a task does not start again while an earlier copy of it is still ending. */
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Allocation, DisconnectStrategy, type Job, NetworkResource, Port } from "#core/model";
 import { empty } from "#core/schema";
 import type { ClientNode } from "#client/node";
+import { writeChecked } from "#client/state";
 import {
   allocationOf,
   clientConfig,
@@ -74,4 +75,20 @@ test("with stop_on_client_after, a failure is reported only when all tasks have 
   expect(update()?.clientStatus).toBe("running");
   letEnd(allocation);
   await eventually("the allocation has failed", () => update()?.clientStatus === "failed");
+});
+
+test("batch work that finished while no agent ran stays finished although stop_on_client_after has expired", async () => {
+  const disconnect = empty(DisconnectStrategy, { stopOnClientAfterNs: 600e9 });
+  const task = shellTask("main", ": >up; until [ -e go ]; do sleep 0.05; done");
+  const allocation = await run(jobOf("finished", "batch", [task], { disconnect }));
+  await eventually("it is running", () => servers.updates.get(allocation.id)?.clientStatus === "running");
+  const runId = client.allocations.get(allocation.id)?.liveTasks()[0]?.runId;
+  await client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+  letEnd(allocation);
+  const exitFile = join(config.stateDirectory, "supervisor/runs", `${runId}.exit`);
+  await eventually("the task has exited", () => readFileSync(exitFile, "utf8").startsWith("0"));
+  writeChecked(join(config.stateDirectory, "contact.json"), 1, { boot: "earlier", uptimeMs: 0 });
+  client = await startClient({ config, link: servers });
+  await eventually("it has ended", () => client.allocations.get(allocation.id)?.isDone);
+  expect(client.allocations.get(allocation.id)?.report.status.status).toBe("complete");
 });
