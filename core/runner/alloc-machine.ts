@@ -47,6 +47,9 @@ export class AllocMachine {
   #skipsShutdownDelay = false;
   #isDraining = false;
   #hasOutrun: boolean;
+  #isOverdue = false;
+  /** The runs of an earlier agent that the driver has not found again, by task. They may have exited. */
+  readonly #unconfirmedRuns = new Map<string, number>();
   #effects: AllocEffect[] = [];
 
   constructor(specs: readonly TaskSpec[], rules: AllocRules, random: Random, nowMs: number, restored?: AllocSnapshot) {
@@ -136,11 +139,15 @@ export class AllocMachine {
   resume(nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       this.#armMaxRun(nowMs);
-      for (const [name, task] of this.#tasks) this.#collect(name, task.resume(nowMs));
+      for (const [name, task] of this.#tasks) {
+        if (task.hasProcess) this.#unconfirmedRuns.set(name, task.run);
+        this.#collect(name, task.resume(nowMs));
+      }
     });
   }
 
   recovered(name: string, nowMs: number): readonly AllocEffect[] {
+    this.#unconfirmedRuns.delete(name);
     return this.#turn(nowMs, () => this.#collect(name, this.#named(name).recovered(nowMs)));
   }
 
@@ -183,7 +190,7 @@ export class AllocMachine {
     return this.#turn(nowMs, () => {
       if (timer === "group-shutdown-delay") this.#mayKill = true;
       else if (timer === "drain") this.#drained();
-      else this.#outrun();
+      else this.#isOverdue = true;
     });
   }
 
@@ -213,10 +220,14 @@ export class AllocMachine {
     this.#effects.push({ kind: "disarm", timer: "drain" });
   }
 
-  #outrun(): void {
+  /** Enforces `max_run_duration`, but not while a task may have ended unnoticed, because a kill would hide its outcome. */
+  #outrun(): boolean {
+    if (!this.#isOverdue || this.#hasOutrun || this.isDone) return false;
+    if ([...this.#unconfirmedRuns].some(([name, run]) => this.#named(name).liveRun === run)) return false;
     this.#hasOutrun = true;
     this.#isStopping = true;
     this.#mayKill = true;
+    return true;
   }
 
   /** Runs `act`, then performs every step that has become due, and returns all resulting effects. */
@@ -233,6 +244,7 @@ export class AllocMachine {
   /** Performs the next step that is due. Returns false when nothing is due. */
   #advance(nowMs: number): boolean {
     return (
+      this.#outrun() ||
       this.#stopTasks(nowMs) ||
       this.#followFailure(nowMs) ||
       this.#followLeader(nowMs) ||
