@@ -12,6 +12,8 @@ export interface Column<T> {
   /** The width in characters. Columns without one share the remaining space. */
   readonly width?: number;
   readonly isRight?: boolean;
+  /** Whether every cell fits into the width. A long table scrolls faster if it need not clip them. */
+  readonly alwaysFits?: boolean;
   /** Returns the value by which rows are sorted and searched. Without `cell`, it is also shown. */
   readonly value?: (row: T) => string | number;
   readonly cell?: (row: T) => ComponentChildren;
@@ -47,7 +49,12 @@ export function Table<T>({ label, columns: offered, rows, keyOf }: TableProps<T>
   );
   return (
     <div class="table-frame">
-      <table class={isLong ? "table long" : "table"} aria-label={label} aria-rowcount={rows.length + 1}>
+      <table
+        class={isLong ? "table long" : "table"}
+        style={{ "--columns": tracksOf(columns) }}
+        aria-label={label}
+        aria-rowcount={rows.length + 1}
+      >
         <thead>
           <tr aria-rowindex={1}>
             {columns.map((column) => (
@@ -55,10 +62,8 @@ export function Table<T>({ label, columns: offered, rows, keyOf }: TableProps<T>
             ))}
           </tr>
         </thead>
-        <tbody ref={body}>
-          <Spacer rows={first} />
+        <tbody ref={body} style={{ paddingBlock: `${first * ROW_HEIGHT}px ${(rows.length - end) * ROW_HEIGHT}px` }}>
           {[...shown.rows.values()]}
-          <Spacer rows={rows.length - end} />
         </tbody>
       </table>
     </div>
@@ -74,8 +79,8 @@ interface RowProps<T> {
 function Row<T>({ row, at, columns }: RowProps<T>) {
   return (
     <tr aria-rowindex={at + 2}>
-      {columns.map(({ title, isRight, cell, value }) => (
-        <td key={title} class={isRight ? "right" : undefined}>
+      {columns.map(({ title, isRight, alwaysFits, cell, value }) => (
+        <td key={title} class={`${isRight ? "right" : ""} ${alwaysFits ? "" : "clipped"}`}>
           {(cell ?? value)?.(row)}
         </td>
       ))}
@@ -95,7 +100,7 @@ function Heading<T>({ column: { title, width, isRight, value }, order, sort }: H
     <th
       scope="col"
       class={isRight ? "right" : undefined}
-      style={{ width: width === undefined ? "auto" : `${width / 2 + 1}rem` }}
+      style={{ width: width === undefined ? "auto" : `${remOf(width)}rem` }}
       aria-sort={sign === 0 ? undefined : sign > 0 ? "ascending" : "descending"}
     >
       {value ? (
@@ -109,12 +114,14 @@ function Heading<T>({ column: { title, width, isRight, value }, order, sort }: H
   );
 }
 
-function Spacer({ rows }: { readonly rows: number }) {
-  return rows === 0 ? null : (
-    <tr class="spacer" aria-hidden="true" style={{ height: `${rows * ROW_HEIGHT}px` }}>
-      <td />
-    </tr>
-  );
+function remOf(characters: number): number {
+  return characters / 2 + 1;
+}
+
+/** Gives the columns of a long table the widths that they would have in a short one. */
+function tracksOf<T>(columns: readonly Column<T>[]): string {
+  const unit = columns.every(({ width }) => width !== undefined) ? "fr" : "rem";
+  return columns.map(({ width }) => `minmax(0, ${width === undefined ? "1fr" : remOf(width) + unit})`).join(" ");
 }
 
 function sortedBy<T>(rows: readonly T[], columns: readonly Column<T>[], { title, sign }: Order): readonly T[] {

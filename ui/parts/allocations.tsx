@@ -4,6 +4,7 @@ import { shortId } from "#core/base";
 import { Allocation, type AllocListStub, failureText, hasEnded, isTaskPaused, lastTrouble } from "#core/model";
 import { Empty, Tag } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
+import type { Column } from "../design/table.tsx";
 import { Ago } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { allocationHref, jobHref, nodeHref } from "../state/links.ts";
@@ -57,6 +58,18 @@ function reasonCell(row: AllocationRow): ComponentChildren {
   return lacksEvents ? <ReadReason row={row} /> : <Reason row={row} />;
 }
 
+const CHANGED: Column<AllocationRow> = {
+  title: "Changed",
+  width: 11,
+  isRight: true,
+  alwaysFits: true,
+  cell: ({ modifyTimeMs }) => (
+    <span class="muted">
+      <Ago timeMs={modifyTimeMs} />
+    </span>
+  ),
+};
+
 const NO_ALLOCATIONS = (
   <Empty
     icon="grid"
@@ -93,6 +106,7 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
         {
           title: "ID",
           width: 11,
+          alwaysFits: true,
           value: ({ id }) => id,
           cell: ({ id }) => (
             <a class="mono" href={allocationHref(id, region)}>
@@ -117,25 +131,22 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
             </>
           ),
         },
-        { title: "Status", width: 13, value: allocationStatus, cell: (row) => <Status word={allocationStatus(row)} /> },
+        {
+          title: "Status",
+          width: 13,
+          alwaysFits: true,
+          value: allocationStatus,
+          cell: (row) => <Status word={allocationStatus(row)} />,
+        },
         { title: "Reason", cell: reasonCell },
-        of !== "node" && { title: "Version", width: 7, value: ({ jobVersion = 0 }) => jobVersion },
+        of !== "node" && { title: "Version", width: 7, alwaysFits: true, value: ({ jobVersion = 0 }) => jobVersion },
         of !== "node" && {
           title: "Node",
           width: 16,
           value: ({ nodeName }) => nodeName,
           cell: (row) => <a href={nodeHref(row.nodeId, region)}>{row.nodeName}</a>,
         },
-        {
-          title: "Changed",
-          width: 11,
-          isRight: true,
-          cell: ({ modifyTimeMs }) => (
-            <span class="muted">
-              <Ago timeMs={modifyTimeMs} />
-            </span>
-          ),
-        },
+        CHANGED,
       ]}
     />
   );
