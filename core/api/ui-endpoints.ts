@@ -20,6 +20,7 @@ export const uiEndpoints = {
     help: "carries many reading requests at once, each of which is checked like any other",
   },
   "ui.root": { ...page, path: "/", help: "redirects to the web UI" },
+  "ui.bare": { ...page, path: "/ui", help: "redirects to the web UI" },
   "ui.page": { ...page, path: "/ui/", help: "the web UI" },
   "ui.file": { ...page, path: "/ui/:file+", help: "a page of the web UI" },
 } as const satisfies Readonly<Record<string, Endpoint>>;

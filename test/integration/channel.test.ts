@@ -96,3 +96,8 @@ test("the summary of what needs attention shows a caller only its own namespaces
   });
   expect(await read("")).toMatchObject({ Jobs: [], Secrets: [] });
 });
+
+test("/ui redirects to /ui/ and keeps the query", async () => {
+  const { status, headers } = await fetch(`${server.agent.address}/ui?region=eu`, { redirect: "manual" });
+  expect([status, headers.get("location")]).toEqual([307, "/ui/?region=eu"]);
+});

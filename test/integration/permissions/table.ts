@@ -304,7 +304,7 @@ export const aclRows = [
 const agents = [
   ...["agent/health", "regions", "status/leader", "status/peers"].map((path) => row(`GET /v1/${path}`, NOTHING)),
   ...["jwks.json", "openid-configuration"].map((name) => row(`GET /.well-known/${name}`, NOTHING)),
-  ...["/", "/ui/", "/ui/jobs"].map((path) => row(`GET ${path}`, NOTHING, { answers: /^(200|307) / })),
+  ...["/", "/ui", "/ui/", "/ui/jobs"].map((path) => row(`GET ${path}`, NOTHING, { answers: /^(200|307) / })),
   row("GET /v1/agent/channel", NOTHING, { answers: /^500 websocket connection not found/ }),
   row("GET /v1/attention", "is:valid"),
   row("GET /v1/acl/token/self", "is:valid", { answers: /^(200|404) /, refusal: /^500 ACL token expired/ }),

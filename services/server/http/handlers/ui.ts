@@ -84,6 +84,7 @@ export const uiHandlers = {
   "attention.read": attention,
   "agent.channel": channel,
   "ui.root": root,
+  "ui.bare": root,
   "ui.page": file,
   "ui.file": file,
 } satisfies Partial<Handlers>;

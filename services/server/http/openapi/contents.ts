@@ -335,6 +335,7 @@ export const contents: Readonly<Record<EndpointName, Contents | "hidden">> = {
   "attention.read": { answer: model.Attention },
   "agent.channel": {},
   "ui.root": "hidden",
+  "ui.bare": "hidden",
   "ui.page": "hidden",
   "ui.file": "hidden",
 };

@@ -11,7 +11,7 @@ import { type ApiRequest, decodeSharedBody } from "../request.ts";
 type RegionRule = (request: ApiRequest, ports: HttpPorts) => string | undefined;
 
 /** These paths concern the agent that is asked, so they ignore the parameter `region`. */
-const ABOUT_AGENT = /^\/(?:$|ui\/|v1\/(?:metrics|regions|agent\/(?!monitor|host|pprof)))/;
+const ABOUT_AGENT = /^\/(?:$|ui\b|v1\/(?:metrics|regions|agent\/(?!monitor|host|pprof)))/;
 
 const JobRegion = struct("Job", { region: text(1), multiregion: any(2) });
 const BodyRegions = struct("RequestRegions", { region: text(1), job: ref(2, () => JobRegion, { nullable: true }) });
