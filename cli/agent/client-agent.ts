@@ -16,7 +16,7 @@ import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
-import { uiFiles } from "./ui-files.ts";
+import { uiPorts } from "./ui-files.ts";
 
 /** Starts an agent without a server. Its node joins the servers that the configuration names. */
 export async function startClientAgent(
@@ -46,7 +46,7 @@ export async function startClientAgent(
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,
     setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
-    readUiFile: uiFiles(options),
+    ...uiPorts(options),
     toServer: (share) => link.http(share),
     ...httpSettings(options),
   });

@@ -12,7 +12,7 @@ import { slices } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
-import { uiFiles } from "./ui-files.ts";
+import { uiPorts } from "./ui-files.ts";
 
 export { HttpServer, RolloutAudit } from "#server/http";
 
@@ -84,7 +84,7 @@ export function httpPorts(
     search: options.settings.server?.search ?? {},
     namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
-    readUiFile: uiFiles(options),
+    ...uiPorts(options),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };

@@ -14,12 +14,14 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Serves the files that `cli/build/ui.ts` has written. Nothing is read before a browser asks for it. */
-export function uiFiles({ settings, region }: AgentOptions): ReadUiFile {
-  return async (path, acceptsGzip) => {
-    if (settings.ui?.enabled === false) return missing("The web UI is turned off by ui.enabled in the configuration.");
+export function uiPorts({ settings, region }: AgentOptions): { uiEnabled: boolean; readUiFile: ReadUiFile } {
+  const uiEnabled = settings.ui?.enabled ?? true;
+  const readUiFile: ReadUiFile = async (path, acceptsGzip) => {
+    if (!uiEnabled) return missing("The web UI is turned off by ui.enabled in the configuration.");
     // The UI does its own routing, so every other path gets the same page.
     return path.startsWith("assets/") ? asset(path, acceptsGzip) : page(region);
   };
+  return { uiEnabled, readUiFile };
 }
 
 async function asset(path: string, acceptsGzip: boolean): Promise<UiFile> {

@@ -11,7 +11,7 @@ export {
   type ChannelRequest,
 } from "./channel.ts";
 export { LogMerge, type MergePorts, type TaskLog } from "./log-merge.ts";
-export type { ReadUiFile, UiFile } from "./ui-endpoints.ts";
+export { CHANNEL_IS_OFF, type ReadUiFile, type UiFile } from "./ui-endpoints.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
 export {

@@ -1,3 +1,4 @@
+import { failure } from "#core/base";
 import { CHANNEL_PATH } from "./channel.ts";
 import { type Endpoint, inNamespaceOf, READ } from "./endpoint.ts";
 
@@ -24,6 +25,10 @@ export const uiEndpoints = {
   "ui.page": { ...page, path: "/ui/", help: "the web UI" },
   "ui.file": { ...page, path: "/ui/:file+", help: "a page of the web UI" },
 } as const satisfies Readonly<Record<string, Endpoint>>;
+
+export const CHANNEL_IS_OFF = failure("not_found", "the channel is turned off together with the web UI", {
+  hint: "send ordinary HTTP requests, or set ui.enabled in the configuration of the agent",
+});
 
 /** The answer to a request for a path below `/ui/`. The headers include `Content-Type`. */
 export interface UiFile {

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { gunzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { CHANNEL_REQUESTS_MAX, type ChannelMessage } from "#core/api";
 import { GovernedServer, scriptJob, until } from "#test/support";
@@ -9,7 +9,7 @@ const server = new GovernedServer();
 beforeAll(() => server.start("limits { http_max_conns_per_client = 200 }"));
 afterAll(() => server.remove());
 
-const url = (): string => `${server.agent.address.replace("http", "ws")}/v1/agent/channel`;
+const url = ({ agent } = server): string => `${agent.address.replace("http", "ws")}/v1/agent/channel`;
 
 async function connect() {
   const socket = new WebSocket(url());
@@ -76,6 +76,15 @@ test.each([
 test("a page of another site cannot open a channel", async () => {
   const [error] = (await once(new WebSocket(url(), { origin: "https://evil.example" }), "error")) as [Error];
   expect(error.message).toContain("403");
+});
+
+test("a server whose web UI is off offers neither its pages nor the channel", async () => {
+  const bare = new GovernedServer();
+  onTestFinished(() => bare.remove());
+  await bare.start("ui { enabled = false }");
+  expect((await bare.send("GET", "/ui/")).status).toBe(404);
+  const [error] = (await once(new WebSocket(url(bare)), "error")) as [Error];
+  expect(error.message).toContain("404");
 });
 
 test("the summary of what needs attention shows a caller only its own namespaces and its own token", async () => {

@@ -1,4 +1,5 @@
-import { createServer } from "node:http";
+import { once } from "node:events";
+import { createServer, get } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ClientHttp } from "./client-http.ts";
@@ -16,6 +17,7 @@ function createAgent(): ClientHttp {
     diagnose: () => Promise.reject(new Error("these tests do not ask about the agent")),
     metrics: async () => ({ status: 200, contentType: "application/json", parts: ["{}"] }),
     health: () => ({ ok: true, message: "ok" }),
+    uiEnabled: false,
     readUiFile: () => Promise.reject(new Error("these tests do not open the web UI")),
     nodeId: () => undefined,
     servers: () => [],
@@ -63,6 +65,12 @@ describe("a request that an agent forwards to a server", () => {
     const names = await forwardedNames("Trailer: x", "TE: trailers", "Keep-Alive: timeout=5", "Upgrade: h2c");
     expect(names.toSorted()).toEqual(["connection", "host"]);
   });
+});
+
+it.each(["channel", "%63hannel?a=b"])("refuses the WebSocket /v1/agent/%s if the web UI is off", async (name) => {
+  const headers = { Connection: "Upgrade", Upgrade: "websocket" };
+  const [answer] = await once(get(`http://127.0.0.1:${port}/v1/agent/${name}`, { headers }), "response");
+  expect(answer).toMatchObject({ statusCode: 404 });
 });
 
 it("names bind_addr if the machine does not have the address", async () => {

@@ -5,6 +5,7 @@ import { gzipSync } from "node:zlib";
 import {
   type AgentShare,
   callerHeaders,
+  CHANNEL_IS_OFF,
   Connections,
   corsHeaders,
   type EndpointName,
@@ -12,6 +13,7 @@ import {
   type MetricsAnswer,
   type ReadUiFile,
   refuseCaller,
+  routeOf,
 } from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
 import { indentJson } from "#core/wire";
@@ -29,6 +31,7 @@ export interface ClientHttpPorts extends DiagnosisPorts {
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
   readonly metrics: (format: string) => Promise<MetricsAnswer>;
+  readonly uiEnabled: boolean;
   readonly readUiFile: ReadUiFile;
   readonly servers: () => readonly string[];
   readonly setServers: (addresses: readonly string[]) => void;
@@ -179,7 +182,9 @@ export class ClientHttp {
   #upgrade(request: IncomingMessage, caller: Duplex, head: Buffer): void {
     this.#webSockets.add(caller);
     caller.on("error", () => undefined).once("close", () => this.#webSockets.delete(caller));
-    const unwelcome = this.#refusalOf(request);
+    const route = routeOf("GET", request.url?.split("?", 1)[0] ?? "");
+    const isOff = !this.#ports.uiEnabled && route.kind === "endpoint" && route.name === "agent.channel";
+    const unwelcome = this.#refusalOf(request) ?? (isOff ? CHANNEL_IS_OFF : undefined);
     if (unwelcome) return refuseUpgrade(caller, httpStatus(unwelcome.code), unwelcome.message);
     const server = this.#toServer(request);
     if (!server) return refuseUpgrade(caller, 500, "No path to region");

@@ -196,6 +196,7 @@ export interface HttpPorts {
   readonly yieldQueue: YieldQueue;
   readonly wakeups: Wakeups;
   readonly responseHeaders: Readonly<Record<string, string>>;
+  readonly uiEnabled: boolean;
   readonly readUiFile: ReadUiFile;
   /** Connects to this HTTP server as a caller with the given address would. */
   readonly connectToSelf: (address: string) => Duplex;

@@ -1,4 +1,5 @@
 import { Readable } from "node:stream";
+import { CHANNEL_IS_OFF } from "#core/api";
 import { failure, ok, type Result } from "#core/base";
 import { Attention, type ExpiringSecret } from "#core/model";
 import { type Store, type TableName, watchKey } from "#core/store";
@@ -60,7 +61,8 @@ function expiringCertificate({ caller }: ApiRequest, { agent }: HttpPorts): Expi
   return found ? [{ kind: "certificate", id: agent.serverName, namespace: "", ...found }] : [];
 }
 
-const channel: SocketHandler = ({ address, isFromTask }, { connectToSelf, timers }) => {
+const channel: SocketHandler = ({ address, isFromTask }, { uiEnabled, connectToSelf, timers }) => {
+  if (!uiEnabled) return failed(CHANNEL_IS_OFF);
   // A node limits the open requests of each job, but cannot see those inside a channel. One job could therefore use up
   // the share of all tasks on its node.
   if (isFromTask) return failed(NOT_FOR_TASKS);
