@@ -287,6 +287,8 @@ function applyReport(applying: Applying, node: number, report: AllocationReport)
   if (isOutdated(before, report)) return;
   if (report.details.length <= RECORD_BYTES_MAX) allocations.setPart("details", slot, report.details);
   const isHealthy = healthOf(store, slot, report);
+  const isFirstVerdict = isHealthy !== null && allocations.healthAt(slot) === "undecided";
+  if (before === "running" && !isFirstVerdict) allocations.versionAt(slot).jobCounts.lastRestlessSlot = slot;
   if (isHealthy !== null) setHealth(applying, slot, isHealthy);
   if (before === "unknown") noteReturn(applying, slot);
   const desired = isWorkRecovered(store, slot, report) ? "run" : allocations.desiredAt(slot);

@@ -5,7 +5,10 @@ import { Deployment } from "./deployment.ts";
 const troubledJobFields = {
   namespace: text(1),
   id: text(2),
-  /** A `pending` job has allocations that have not started. A `failing` one has broken ones, or its rollout failed. */
+  /**
+   * A `pending` job has allocations that have not started. A `failing` one has broken ones, a task that keeps
+   * restarting, or a failed rollout.
+   */
   trouble: word(3, ["pending", "failing"] as const),
   /** The allocations that run, or that have completed if the job is a batch job. */
   working: int(4),

@@ -39,6 +39,11 @@ export class JobCounts {
   openEvaluations = 0;
   /** The number of evaluations that wait for room. */
   blockedEvaluations = 0;
+  /**
+   * The slot of the allocation that has last reported news while it was already running, such as the restart of a task.
+   * This is only a hint for readers: a restore does not bring it back, and the slot may have been reused.
+   */
+  lastRestlessSlot: number | undefined;
 
   constructor(namespace: string, jobId: string) {
     this.namespace = namespace;

@@ -22,10 +22,11 @@ function placed(count: number, job = sampleJob({ taskGroups: [sampleGroup({ coun
   return region;
 }
 
-function reportEvent(region: RegionBook, clientStatus: "running" | "failed", event: Partial<TaskEvent>): void {
+function reportEvent(region: RegionBook, clientStatus: "running" | "failed", ...some: Partial<TaskEvent>[]): void {
   const { allocations, nodes } = region.store;
   const [slot = 0] = region.slots();
-  const taskStates = { main: empty(TaskState, { state: "running", events: [empty(TaskEvent, event)] }) };
+  const events = some.map((event) => empty(TaskEvent, event));
+  const taskStates = { main: empty(TaskState, { state: "running", events }) };
   const blank = { clientDescription: "", deploymentStatus: null, networkStatus: null, services: null };
   const reports = [packReport({ id: allocations.idAt(slot), clientStatus, taskStates, ...blank })];
   const nodeId = nodes.idAt(allocations.columns.node.get(slot));
@@ -46,6 +47,30 @@ test("a failing job names a broken allocation and its failure", () => {
   const allocId = region.store.allocations.idAt(region.slots()[0]!);
   const cause = 'Task "main": Terminated: Exit Code: 3';
   expect(attentionOf(region).jobs).toMatchObject([{ trouble: "failing", allocId, cause }]);
+});
+
+test("a job is failing while a task keeps restarting, although its allocation counts as running", () => {
+  const region = placed(1);
+  const [started, restarting] = [{ type: "Started" }, { type: "Restarting" }] as const;
+  const exit = { type: "Terminated", exitCode: 3, displayMessage: "Exit Code: 3", timeMs: region.nowMs() } as const;
+  const [crash, oldCrash] = [
+    [started, exit, restarting],
+    [started, { ...exit, timeMs: region.nowMs() - 6 * 60_000 }, restarting],
+  ];
+  const byUser = [started, { type: "Restart Signaled" } as const, exit, restarting];
+  const jobsAfter = (...events: Partial<TaskEvent>[]) => {
+    reportEvent(region, "running", ...events);
+    return attentionOf(region).jobs;
+  };
+  const allocId = region.store.allocations.idAt(region.slots()[0]!);
+  const cause = 'Task "main": Terminated: Exit Code: 3. The task keeps restarting';
+  const looping = [{ trouble: "failing", allocId, cause }];
+  expect(jobsAfter(started)).toEqual([]);
+  expect(jobsAfter(...crash)).toEqual([]);
+  expect(jobsAfter(...crash, ...crash, started)).toMatchObject(looping);
+  expect(jobsAfter(...oldCrash, ...oldCrash, started)).toEqual([]);
+  expect(jobsAfter(...oldCrash, ...oldCrash)).toMatchObject(looping);
+  expect(jobsAfter(...byUser, ...byUser)).toEqual([]);
 });
 
 test("a batch job that has completed needs nobody", () => {

@@ -20,6 +20,7 @@ import {
 import { empty } from "#core/schema";
 import { isBroken, readAllocationStub, type Store } from "#core/store";
 import { INSTANT_MAX_MS } from "#core/wire";
+import { type RestartLoop, restartLoopOf } from "./restart-loop.ts";
 import { clipped } from "./situation.ts";
 
 /** The maximum length of each list. */
@@ -48,7 +49,7 @@ export interface Viewer {
  * `Store.hold`, so that no slot is reused between the steps.
  */
 export function* findAttention(store: Store, viewer: Viewer, nowMs: number): Steps<Attention> {
-  const { jobs, totals } = yield* examineJobs(store, viewer);
+  const { jobs, totals } = yield* examineJobs(store, viewer, nowMs);
   const nodes = viewer.seesNodes ? yield* examineNodes(store) : undefined;
   const rollouts = [...store.activeDeployments]
     .flatMap((id) => store.deployments.get(id) ?? [])
@@ -65,7 +66,11 @@ export function* findAttention(store: Store, viewer: Viewer, nowMs: number): Ste
   };
 }
 
-function* examineJobs(store: Store, { seesJobsIn }: Viewer): Steps<{ jobs: TroubledJob[]; totals: JobTotals }> {
+function* examineJobs(
+  store: Store,
+  { seesJobsIn }: Viewer,
+  nowMs: number,
+): Steps<{ jobs: TroubledJob[]; totals: JobTotals }> {
   const totals: Counters<JobTotals> = { ...empty(JobTotals) };
   const troubled: TroubledJob[] = [];
   let rows = 0;
@@ -75,7 +80,8 @@ function* examineJobs(store: Store, { seesJobsIn }: Viewer): Steps<{ jobs: Troub
     const counts = countsOf(store, job);
     if (job.status !== "dead") totals.jobs++;
     totals.runningAllocations += counts.running;
-    const trouble = troubleOf(store, job, counts);
+    const loop = restartLoopOf(store, store.allocations.countsOf(job.namespace, job.id), nowMs);
+    const trouble = troubleOf(store, job, counts, loop);
     if (trouble) troubled.push(trouble);
     if (counts.failed > 0) yield;
   }
@@ -105,7 +111,7 @@ function countsOf(store: Store, { namespace, id, taskGroups }: Job): Counts {
   return counts;
 }
 
-function troubleOf(store: Store, job: Job, counts: Counts): TroubledJob | undefined {
+function troubleOf(store: Store, job: Job, counts: Counts, loop: RestartLoop | undefined): TroubledJob | undefined {
   if (isParent(job)) return undefined;
   const { namespace, id } = job;
   const broken = counts.failed > 0 ? store.allocations.ofJob(namespace, id).filter((at) => isBroken(store, at)) : [];
@@ -116,11 +122,11 @@ function troubleOf(store: Store, job: Job, counts: Counts): TroubledJob | undefi
   const rollout = store.latestDeployment(namespace, id);
   const isOwnRollout = rollout?.jobVersion === job.version && rollout.jobCreateIndex === job.createIndex;
   const cause = isOwnRollout && rollout.status === "failed" ? rollout.statusDescription : "";
-  const isFailing = broken.length > 0 || cause !== "";
+  const isFailing = broken.length > 0 || cause !== "" || loop !== undefined;
   // The completed allocations of a batch job may have been collected, so its counts say nothing once it has ended.
   const isShort = working < wanted && (job.status !== "dead" || !isBatchJob(job));
   if (!isFailing && !isShort && counts.queued === 0) return undefined;
-  const changed = [job, rollout, store.summary(namespace, id), ...store.openEvaluationsOf(namespace, id)];
+  const changed = [job, rollout, loop, store.summary(namespace, id), ...store.openEvaluationsOf(namespace, id)];
   const modifyIndex = changed.reduce((latest, row) => Math.max(latest, row?.modifyIndex ?? 0), 0);
   return {
     namespace,
@@ -128,19 +134,18 @@ function troubleOf(store: Store, job: Job, counts: Counts): TroubledJob | undefi
     trouble: isFailing ? "failing" : "pending",
     working,
     wanted,
-    allocId: "",
-    cause,
+    allocId: loop?.allocId ?? "",
+    cause: loop?.cause ?? cause,
     modifyIndex,
   };
 }
 
-/** Adds a broken allocation, or else one that is starting, together with its latest failure. */
+/** Adds an example with its latest failure. A broken allocation goes before a restart loop, and that before a start. */
 function withExample(store: Store, job: TroubledJob): TroubledJob {
   const { allocations } = store;
   const slots = allocations.ofJob(job.namespace, job.id);
-  const slot =
-    slots.find((at) => isBroken(store, at)) ??
-    slots.find((at) => allocations.isLiveAt(at) && allocations.clientAt(at) === "pending");
+  const isStarting = (at: number): boolean => allocations.isLiveAt(at) && allocations.clientAt(at) === "pending";
+  const slot = slots.find((at) => isBroken(store, at)) ?? (job.allocId ? undefined : slots.find(isStarting));
   if (slot === undefined) return job;
   const { id, taskStates, modifyIndex } = readAllocationStub(store, slot, PARTS);
   const failure = lastTrouble(taskStates);

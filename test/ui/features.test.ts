@@ -117,6 +117,13 @@ describe.skipIf(!component("chromium"))("the web UI", () => {
     expect(await portray(page, "autoscaler")).toEqual([]);
   });
 
+  test("lists a job whose task keeps restarting on the overview, with its reason", async () => {
+    const RestartPolicy = { Attempts: 2, Delay: 1e8, Interval: 3600e9, Mode: "delay" };
+    const group = { RestartPolicy, Update: { MaxParallel: 0 } };
+    await eu.call("/v1/jobs", scriptJob("looping", "sleep 0.5; exit 7", { group, task: { RestartPolicy } }));
+    await shows(await visitor.open("/ui/"), /Exit Code: 7.* The task keeps restarting\./);
+  });
+
   test("shows CSI volumes and plugins, and why they cannot be used", async () => {
     const task = { Driver: "absent", CSIPluginConfig: { ID: "disks", Type: "node" } };
     await eu.call("/v1/jobs", scriptJob("disks", "", { task }));
