@@ -184,14 +184,15 @@ function Tasks({ allocation }: Props) {
   );
 }
 
-/** Only the node knows the results of checks, so they are read at an interval, and only if the group has checks. */
-function Checks({ allocation: { id, job, taskGroup } }: Props) {
+/** Only the node knows the results of checks, so they are also read at an interval until the allocation ends. */
+function Checks({ allocation: { id, job, taskGroup, clientStatus, modifyIndex } }: Props) {
   const group = job?.taskGroups?.find(({ name }) => name === taskGroup);
   const services = [...(group?.services ?? []), ...(group?.tasks ?? []).flatMap((task) => task.services ?? [])];
   const isSkipped = !services.some(({ provider, checks }) => provider === "nomad" && checks?.length);
   const { rows } = useLive("allocation.checks", CheckResult, {
     params: { id },
-    mode: "periodic",
+    mode: hasEnded(clientStatus) ? "once" : "periodic",
+    revision: modifyIndex,
     isMap: true,
     isSkipped,
   });
