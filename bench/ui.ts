@@ -19,6 +19,10 @@ const FIRST_VIEW = `window.firstView = new Promise((resolve) => new MutationObse
     requestAnimationFrame(() => resolve(performance.now() - performance.getEntriesByType("navigation")[0].responseEnd));
 }).observe(document, { childList: true, subtree: true }))`;
 
+/** The time at which the application's script had arrived, counted in the same way. */
+const SCRIPT_ARRIVED = `performance.getEntriesByType("resource").find(({ name }) => /app-.*js$/.test(name)).responseEnd
+  - performance.getEntriesByType("navigation")[0].responseEnd`;
+
 /** Scrolls through the page by half a window in each of 300 frames, and resolves with the longest of them. */
 const LONGEST_FRAME = `(async () => {
   let [longestMs, lastMs] = [0, await new Promise(requestAnimationFrame)];
@@ -61,7 +65,7 @@ function buildSeconds(): number {
 }
 
 async function firstView(browser: Browser, { agent }: CrowdedRegion): Promise<boolean> {
-  const values: number[] = [];
+  const [values, arrivals]: [number[], number[]] = [[], []];
   for (let run = 0; run < RUNS; run++) {
     const { context } = await Visitor.of(browser, agent.address);
     await context.addInitScript(FIRST_VIEW);
@@ -71,8 +75,10 @@ async function firstView(browser: Browser, { agent }: CrowdedRegion): Promise<bo
     await page.goto("/ui/", { waitUntil: "commit" });
     await sleep(1000);
     values.push(await page.evaluate<number>("firstView"));
+    arrivals.push(await page.evaluate<number>(SCRIPT_ARRIVED));
     await context.close();
   }
+  report({ name: "arrival of the application's script, ms", values: arrivals });
   return report({ name: "first view with its data and an empty cache, ms", values, atMost: 300 });
 }
 
