@@ -40,7 +40,7 @@ export async function buildUi(checkout: string, folder: string): Promise<void> {
       },
     },
   });
-  addHeadStart(folder);
+  addHeadStart(checkout, folder);
   addFontLicense(checkout, folder);
   for (const name of readdirSync(join(folder, "assets")).filter((each) => /\.(?:js|css|svg)$/.test(each))) {
     const path = join(folder, "assets", name);
@@ -49,18 +49,16 @@ export async function buildUi(checkout: string, folder: string): Promise<void> {
   writeFileSync(stamp, sources);
 }
 
-/**
- * Lets the page start the shared worker and load its font while the application is still loading. A worker needs about
- * as long to start and connect as the application does.
- */
-function addHeadStart(folder: string): void {
+/** Lets the page run `ui/head-start.js` and load its font while the application is still loading. */
+function addHeadStart(checkout: string, folder: string): void {
   const [names, page] = [readdirSync(join(folder, "assets")), join(folder, "index.html")];
   const [worker, font] = [/^worker-.*\.js$/, /\.woff2$/].map((form) => names.find((name) => form.test(name)));
   if (!worker || !font) throw new Error("the bundle of the web UI lacks its worker or its font");
-  const script = `if (window.SharedWorker) new SharedWorker("/ui/assets/${worker}");\n`;
-  writeFileSync(join(folder, "assets", `start-${worker}`), script);
+  const script = readFileSync(join(checkout, "ui/head-start.js"), "utf8").replace("{worker}", worker);
+  const start = `start-${createHash("sha256").update(script).digest("hex").slice(0, 8)}.js`;
+  writeFileSync(join(folder, "assets", start), script);
   const tags = [
-    `<script async src="/ui/assets/start-${worker}"></script>`,
+    `<script async src="/ui/assets/${start}"></script>`,
     `<link rel="preload" as="font" crossorigin href="/ui/assets/${font}">`,
   ];
   writeFileSync(page, readFileSync(page, "utf8").replace("<script", `${tags.join("\n    ")}\n    <script`));

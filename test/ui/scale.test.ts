@@ -46,8 +46,11 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
 
   test("needs at most 200 kB for the first view, from immutable files under a strict policy", () =>
     visiting(region.agent.address, async (visitor) => {
+      const before = await requests("attention.read");
       const page = await visitor.open("/ui/");
       await shows(page, "10,000", "Everything runs as it should.");
+      // The head start and the application share one query, which the agent passes on to itself once.
+      expect((await requests("attention.read")) - before).toBe(2);
       await page.evaluate("document.fonts.ready");
       const loaded = await page.evaluate<string[]>("performance.getEntriesByType('resource').map(({ name }) => name)");
       const scripts = await Promise.all(
@@ -81,6 +84,9 @@ describe.skipIf(!component("chromium"))("the web UI with 1,000 nodes and 10,000 
       await page.keyboard.press("End");
       await page.locator("tr[aria-rowindex='10001']").waitFor();
       expect(await page.locator("tr").count()).toBeLessThan(60);
+      await page.locator("tr[aria-rowindex='10001'] a").first().focus();
+      for (let press = 0; press < 3 * 35; press++) await page.keyboard.press("Shift+Tab");
+      expect(await page.locator("tr:focus-within").getAttribute("aria-rowindex")).toBe("9966");
       await page.getByLabel("Filter allocations").fill("job-7.work[49");
       await shows(page, "11 of 10,000");
       const nodes = await region.agent.call<{ ID: string }[]>("/v1/nodes?per_page=5");

@@ -14,7 +14,7 @@ import { JobReason } from "../parts/why.tsx";
 import { useApp } from "../state/app.ts";
 import { allocationHref, jobHref, nodeHref, pageHref } from "../state/links.ts";
 import { type Placed, placedRows, useAttention, useEachLive } from "../state/live.ts";
-import type { Live, RegionRows } from "../state/store.ts";
+import { type Live, loading, type RegionRows } from "../state/store.ts";
 import { RunJobLink } from "./jobs.tsx";
 
 /** The number of items of each kind that the page shows. The pages of jobs and nodes show the rest. */
@@ -47,9 +47,12 @@ const isAway = ({ status }: RegionRows<unknown>): boolean => status === "last-kn
 const isWaiting = (rollout: Deployment): boolean => ["waiting", "paused"].includes(rolloutStatus(rollout));
 
 export function OverviewPage() {
-  const [{ session }, attention] = [useApp(), useAttention()];
-  const isLockedOut =
-    session.identity.value.kind === "anonymous" && !session.may("job.read") && !session.may("nodes.list");
+  const [{ session }, answer] = [useApp(), useAttention()];
+  const { kind } = session.identity.value;
+  // A caller without rights gets an empty answer, which must not pass for good news before the caller is known.
+  const isEmpty = answer.rows.length > 0 && answer.rows.every((row) => !row.nodeTotals && row.jobTotals.jobs === 0);
+  const attention = kind === "unknown" && isEmpty && !answer.failure ? loading : answer;
+  const isLockedOut = kind === "anonymous" && !session.may("job.read") && !session.may("nodes.list");
   if (isLockedOut)
     return (
       <Page title="Overview">
