@@ -82,6 +82,12 @@ test.each([
   expect(events.map(({ topic }) => topic)).toEqual(expected);
 });
 
+test("a misspelled topic is refused, but one that may exist elsewhere is not", () => {
+  for (const topic of ["Jobs", "job:web"])
+    expect(parseTopics(["Node", topic])).toMatchObject({ failure: { message: expect.stringContaining('mean "Job"') } });
+  expect(parseTopics(["Operator", "*:web", "NodePool"]).ok).toBe(true);
+});
+
 test("restoring a snapshot ends all streams and clears the history", () => {
   const { broker, change, subscribe } = world();
   const open = subscribe("Job", 0);

@@ -1,6 +1,27 @@
+export const TOPICS = [
+  "Job",
+  "Allocation",
+  "Evaluation",
+  "Deployment",
+  "Service",
+  "HostVolume",
+  "CSIVolume",
+  "CSIPlugin",
+  "Variable",
+  "Node",
+  "NodePool",
+  "ACLToken",
+  "ACLPolicy",
+  "ACLRole",
+  "ACLAuthMethod",
+  "ACLBindingRule",
+] as const;
+
+export type TopicName = (typeof TOPICS)[number];
+
 /** A change to one object. */
 export interface RegionEvent {
-  readonly topic: string;
+  readonly topic: TopicName;
   readonly type: string;
   readonly key: string;
   readonly namespace: string;

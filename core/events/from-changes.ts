@@ -31,7 +31,7 @@ import {
 } from "#core/store";
 import { shownVariable } from "#core/variables";
 import { encodeJson } from "#core/wire";
-import type { RegionEvent } from "./event.ts";
+import type { RegionEvent, TopicName } from "./event.ts";
 
 type Change = ChangeSet["rows"][number];
 
@@ -68,7 +68,7 @@ const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["
 ]);
 
 interface Topic<T> {
-  readonly topic: string;
+  readonly topic: TopicName;
   /** The key of the object in the payload. It defaults to the name of the topic. */
   readonly member?: string;
   readonly find: (store: Store, change: Change) => T | undefined;

@@ -1,6 +1,6 @@
 import type { NamespaceCapability, Permissions } from "#core/acl";
-import { err, ok, type Result } from "#core/base";
-import type { RegionEvent } from "./event.ts";
+import { err, nearest, ok, type Result } from "#core/base";
+import { type RegionEvent, type TopicName, TOPICS } from "./event.ts";
 
 const ANY = "*";
 const TOPICS_MAX = 64;
@@ -16,7 +16,7 @@ export interface Interest {
   readonly owner?: string | undefined;
 }
 
-const capabilityOfTopic: ReadonlyMap<string, NamespaceCapability> = new Map([
+const capabilityOfTopic: ReadonlyMap<string, NamespaceCapability> = new Map<TopicName, NamespaceCapability>([
   ["Job", "read-job"],
   ["Evaluation", "read-job"],
   ["Allocation", "read-job"],
@@ -31,11 +31,26 @@ export function parseTopics(values: readonly string[]): Result<Interest["topics"
   if (values.length > TOPICS_MAX) return err("bad_request", `a stream may have at most ${TOPICS_MAX} topics`);
   const parts = (values.length === 0 ? [ANY] : values).map((value) => value.split(":"));
   const wrong = parts.find(({ length }) => length > 2)?.join(":");
-  if (wrong === undefined) return ok(parts.map(([topic = ANY, key = ANY]) => ({ topic, key })));
-  return err(
-    "bad_request",
-    `Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: ${wrong}`,
-  );
+  if (wrong !== undefined)
+    return err(
+      "bad_request",
+      `Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: ${wrong}`,
+    );
+  const topics = parts.map(([topic = ANY, key = ANY]) => ({ topic, key }));
+  return refuseMisspelled(topics) ?? ok(topics);
+}
+
+/**
+ * Refuses a topic such as `Jobs`, whose stream would stay silent forever. Other unknown topics pass, because a client
+ * may ask for one that only Nomad or a later version has.
+ */
+function refuseMisspelled(topics: Interest["topics"]): Result<never> | undefined {
+  for (const { topic } of topics) {
+    const meant = nearest(topic, TOPICS) ?? topic;
+    if (meant !== topic)
+      return err("bad_request", `unknown topic ${JSON.stringify(topic)}; did you mean "${meant}"?`, { field: "topic" });
+  }
+  return undefined;
 }
 
 /** Returns the first requested topic whose events the subscriber may never read, if any. */
@@ -76,7 +91,7 @@ export function wantsAllocations({ topics }: Interest): boolean {
 
 function mayRead(
   permissions: Permissions,
-  { topic, namespace, key }: Pick<RegionEvent, "topic" | "namespace" | "key">,
+  { topic, namespace, key }: Readonly<Record<"topic" | "namespace" | "key", string>>,
 ): boolean {
   const capability = capabilityOfTopic.get(topic);
   if (capability) return permissions.inNamespace(namespace, capability);
