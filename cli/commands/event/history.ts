@@ -159,9 +159,16 @@ function timelineText(timeline: Timeline, isVerbose: boolean): string {
     heading,
     `Events\n${columns([["Time", "Type", "Subject", "Message"], ...rows])}`,
     ...(omittedEvents > 0 ? [`Events that were dropped to keep the timeline small: ${omittedEvents}`] : []),
-    ...(logs ?? []).map(({ task, stream, text }) => `Last lines of ${stream} of task ${JSON.stringify(task)}\n${text}`),
+    ...(logs ?? []).map(
+      ({ task, stream, text }) => `Last lines of ${stream} of task ${JSON.stringify(task)}\n${printable(text)}`,
+    ),
     ...(logsHidden ? ["Log lines are hidden, because the token lacks the capability read-logs."] : []),
   ].join("\n\n");
+}
+
+/** Removes control characters and codes such as colours, so that a task cannot control the terminal of the reader. */
+function printable(log: string): string {
+  return log.replace(/(?![\n\t])\p{Cc}(?:\[[\d;]*[a-zA-Z])?/gu, "");
 }
 
 function oneLine(text: string): string {

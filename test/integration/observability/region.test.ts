@@ -110,7 +110,7 @@ test("a reverted deployment and its failed allocation are explained after garbag
   await register("exec sleep 600");
   await timelineWith("deployment", "successful");
   await client.call("/v1/jobs", {
-    ...scriptJob("web", "echo starting; sleep 0.2; echo no database >&2; exit 3", {
+    ...scriptJob("web", "printf '\\033[2Jstarting\\a\\n'; sleep 0.2; echo no database >&2; exit 3", {
       group: { Update: { ...rollout, MinHealthyTime: 20e9 } },
     }),
   });
@@ -149,7 +149,10 @@ test("a reverted deployment and its failed allocation are explained after garbag
   const path = join(region.folder, "web.json");
   expect([exported.out, statSync(path).mode & 0o777]).toEqual(["Wrote 2 timelines to web.json\n", 0o600]);
   expect(JSON.parse(readFileSync(path, "utf8"))).toMatchObject({
-    Timelines: [{ ID: deployment.ID }, { ID: allocation.ID, Logs: [{ Text: "starting" }, { Text: "no database" }] }],
+    Timelines: [
+      { ID: deployment.ID },
+      { ID: allocation.ID, Logs: [{ Text: "\u001b[2Jstarting\u0007" }, { Text: "no database" }] },
+    ],
   });
 });
 
