@@ -53,6 +53,7 @@ const CONNECTIONS_MAX = 16_384;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
 const NO_BODY = Buffer.alloc(0);
+const NO_ENDPOINT = "no endpoint has this path; /v1/openapi.json lists the endpoints of this agent";
 const INTERNAL = failure("internal", "internal error: see the agent's log");
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
   hint: "Drover's admission policies are written in CEL; `drover policy init` writes an example",
@@ -229,7 +230,7 @@ export class HttpServer {
   }
 
   #withoutEndpoint(kind: Exclude<Route["kind"], "endpoint">): Reply {
-    if (kind === "unknown") return { kind: "empty", status: 404 };
+    if (kind === "unknown") return { kind: "empty", status: 404, headers: { "X-Drover-Hint": NO_ENDPOINT } };
     if (kind === "enterprise") return text("Nomad Enterprise only endpoint", 501);
     return text("Invalid method", 405);
   }

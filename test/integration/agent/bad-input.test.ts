@@ -146,6 +146,10 @@ describe("a request", () => {
     expect([answer.status, await answer.text()]).toEqual([status, text]);
   });
 
+  test("for an unknown route is told where the endpoints are listed", async () => {
+    expect((await put("/v1/weather", "{}")).headers.get("x-drover-hint")).toContain("/v1/openapi.json");
+  });
+
   test("with a field of the wrong type gets an error that names the field", async () => {
     const answer = await put("/v1/jobs", '{"Job": {"ID": "x", "Priority": "high"}}');
     expect([answer.status, await answer.text()]).toEqual([
