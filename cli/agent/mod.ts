@@ -11,6 +11,7 @@ export { type DataDirectory, openDataDirectory, serverIdentity } from "./data-di
 export { openServer, type ServerPart } from "./server-part.ts";
 export { type AgentFlags, type AgentOptions, resolveOptions } from "./options.ts";
 export { checkRestoreTarget, restoreDataDirectory } from "./restore-directory.ts";
+export { checkTelemetry } from "./telemetry-part.ts";
 export { loadConfig } from "./load-config.ts";
 export { clusterSettings } from "./cluster-settings.ts";
 export { type FederationPart, openFederation } from "./federation-part.ts";

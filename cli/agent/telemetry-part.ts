@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { failureOf, type Logger, ok, product, type Result } from "#core/base";
 import { createTelemetry, type Telemetry } from "#core/telemetry";
+import { loggerOf, systemClock, systemRandom, systemTimers } from "#cli/platform";
 import type { OtlpExporter } from "#integrations/otlp";
 import { inSlices, type Machine } from "./machine.ts";
 import { MetricsPage } from "./metrics.ts";
@@ -14,6 +15,18 @@ const LAST_FLUSH_MS = 500;
 const WARNING_INTERVAL_MS = 300_000;
 
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger">;
+
+/** Checks the `telemetry` block as a starting agent does. Nothing is sent, because no timer gets to run. */
+export async function checkTelemetry(options: AgentOptions): Promise<Result<void>> {
+  const logger = loggerOf(() => undefined, Date.now);
+  const part = await TelemetryPart.open(options, {
+    clock: systemClock,
+    timers: systemTimers,
+    random: systemRandom,
+    logger,
+  });
+  return part.ok ? ok(await part.value.close()) : part;
+}
 
 /** Runs the timers of the agent's telemetry, and sends metrics and traces to the sinks that are configured. */
 export class TelemetryPart {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { err, ok, product, type Result } from "#core/base";
-import { type AgentOptions, loadConfig, resolveOptions } from "#cli/agent";
+import { type AgentOptions, checkTelemetry, loadConfig, resolveOptions } from "#cli/agent";
 import { type Command, type Context, fail } from "#cli/shell";
 
 export const command: Command = {
@@ -28,7 +28,7 @@ async function run(context: Context): Promise<number> {
     io.err(`${broken.length} ${broken.length === 1 ? "error" : "errors"} occurred:\n${broken.join("")}\n\n`);
     return 1;
   }
-  const warnings = check(context);
+  const warnings = await check(context);
   if (!warnings.ok) return fail(context, "Configuration is invalid: ", warnings.failure);
   for (const warning of warnings.value) io.err(`WARNING: ${warning}\n`);
   io.out("Configuration is valid!\n");
@@ -36,11 +36,13 @@ async function run(context: Context): Promise<number> {
 }
 
 /** Checks the merged settings, and returns the warnings about them. */
-function check({ args, program }: Context): Result<string[]> {
+async function check({ args, program }: Context): Promise<Result<string[]>> {
   const loaded = loadConfig(args);
   if (!loaded.ok) return loaded;
   const options = resolveOptions(loaded.value.settings, { dev: false, servers: undefined }, hostname());
-  return options.ok ? ok([...loaded.value.warnings, ...risksOf(options.value, program)]) : options;
+  if (!options.ok) return options;
+  const telemetry = await checkTelemetry(options.value);
+  return telemetry.ok ? ok([...loaded.value.warnings, ...risksOf(options.value, program)]) : telemetry;
 }
 
 function risksOf({ settings: { tls, server }, serverEnabled }: AgentOptions, program: string): string[] {
