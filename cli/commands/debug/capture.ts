@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EndpointName } from "#core/api";
@@ -83,6 +84,8 @@ export class Capture {
   async run(): Promise<void> {
     const { targets, durationMs } = this.#plan;
     const ended = new AbortController();
+    // The requests to all agents listen to these signals. By default, Node.js warns of a leak beyond ten listeners.
+    setMaxListeners(0, ended.signal, this.#context.signal);
     const streams = [...targets.map((target) => this.#log(target, ended.signal)), this.#events(ended.signal)];
     await Promise.all([
       ...SETTINGS.map(([file, endpoint]) => this.#save(`cluster/${file}.json`, endpoint, {}, redactFreeForm)),

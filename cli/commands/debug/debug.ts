@@ -1,5 +1,4 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { err, failureOf, ok, product, type Result } from "#core/base";
 import { parseDuration } from "#core/values";
@@ -93,7 +92,8 @@ async function run(context: Context): Promise<number> {
 async function writeBundle(context: Context, plan: Plan, name: string): Promise<number> {
   const { flags, io } = context;
   const output = flags.text("output");
-  const folder = output === undefined ? mkdtempSync(join(tmpdir(), `${name}-`)) : join(output, name);
+  // The files are collected beside the archive, so that a folder that cannot be written is noticed before the capture.
+  const folder = output === undefined ? mkdtempSync(`${name}-`) : join(output, name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const bundle = new Bundle(folder, secretsOf(context));
   try {
