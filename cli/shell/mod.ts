@@ -16,7 +16,7 @@ export { apiFlags, type Command, flagsOf } from "./command.ts";
 export { confirm } from "./confirm.ts";
 export { type Context, fail, failUsage, hint, uiHint, wantsColour } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";
-export { follow } from "./follow.ts";
+export { follow, frameReader } from "./follow.ts";
 export { runProcess } from "./main.ts";
 export { nameRegion } from "./name-region.ts";
 export { runCommand } from "./run.ts";

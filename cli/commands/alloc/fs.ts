@@ -7,6 +7,7 @@ import {
   type Context,
   fail,
   failUsage,
+  frameReader,
   jsonAndTemplateFlags,
   showFormatted,
   wantsFormatted,
@@ -84,23 +85,4 @@ async function printFile(context: Context, { id, namespace }: Allocation, path: 
   output.finish();
   if (answer.ok && answer.value.status < 400) return 0;
   return fail(context, "Error reading file: ", answer.ok ? failureOfResponse(answer.value) : answer.failure);
-}
-
-interface Frame {
-  readonly Data?: string;
-  readonly FileEvent?: string;
-}
-
-/** Matches one frame. Frames are flat JSON objects without a separator, and their strings may contain braces. */
-const FRAME = /^\s*\{(?:[^"}]|"[^"\\]*(?:\\.[^"\\]*)*")*\}/;
-
-function frameReader(onFrame: (frame: Frame) => void): (bytes: Uint8Array) => void {
-  let rest = "";
-  return (bytes) => {
-    rest += Buffer.from(bytes).toString("latin1");
-    for (let frame = FRAME.exec(rest); frame; frame = FRAME.exec(rest)) {
-      rest = rest.slice(frame[0].length);
-      onFrame(JSON.parse(frame[0]) as Frame);
-    }
-  };
 }
