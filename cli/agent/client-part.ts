@@ -38,7 +38,7 @@ export async function openClient(
   if (!vault.ok) return vault;
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
-  const observer = new NodeMeter(machine.telemetry);
+  const observer = new NodeMeter(machine.telemetry, machine.logger.child("tasks"));
   const opened: Promise<Result<ClientNode>> = ClientNode.open({
     observer,
     config,

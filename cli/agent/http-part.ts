@@ -32,7 +32,7 @@ export function httpPorts(
   return {
     state: statePort(server, machine),
     route: server.route,
-    observer: new RequestMeter(machine.telemetry, server.leader.traceLinks),
+    observer: new RequestMeter(machine.telemetry, server.leader.traceLinks, machine.logger.child("http")),
     jobs,
     regionalJobs: server.regionalJobs,
     rollouts: server.rollouts,

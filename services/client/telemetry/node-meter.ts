@@ -1,4 +1,4 @@
-import { ownMember } from "#core/base";
+import { type Logger, ownMember } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { Telemetry } from "#core/telemetry";
 import type { AllocReport, AllocRunner, NodeObserver } from "#client/alloc";
@@ -10,15 +10,17 @@ import { UsageSamples } from "./usage-samples.ts";
 
 const MIGRATION_HOOK = "disk-migration";
 
-/** Records the metrics and the spans of a client. */
+/** Records the metrics and the spans of a client, and logs the changes of its tasks. */
 export class NodeMeter implements NodeObserver {
   readonly #telemetry: Telemetry;
   readonly #traces: StartTraces | undefined;
+  readonly #logger: Logger;
   readonly #lastStates = new WeakMap<AllocRunner, AllocReport["taskStates"]>();
   #client: ClientNode | undefined;
   #migrating = 0;
 
-  constructor(telemetry: Telemetry) {
+  constructor(telemetry: Telemetry, logger: Logger) {
+    this.#logger = logger;
     this.#telemetry = telemetry;
     this.#traces = telemetry.tracer && new StartTraces(telemetry.tracer, telemetry.clock);
   }
@@ -54,6 +56,8 @@ export class NodeMeter implements NodeObserver {
         metrics.count(`nomad.client.allocs.${name}`, taskLabels(allocation, task, settings));
       if (restarts > (before?.restarts ?? 0)) count("restart");
       if (state === before?.state) continue;
+      const { id: allocId, namespace, jobId } = allocation;
+      this.#logger.log("debug", `a task is ${state}`, { allocId, namespace, jobId, task, failed, restarts });
       if (state === "running") count("running");
       if (state === "dead") count(failed ? "failed" : "complete");
     }

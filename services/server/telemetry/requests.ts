@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { type EndpointName, endpoints } from "#core/api";
+import type { Logger } from "#core/base";
 import {
   type MetricName,
   parseTraceParent,
@@ -39,15 +40,17 @@ const COUNTERS: readonly (readonly [RegExp, MetricName<"counter">])[] = [
   [/^local status\./, "nomad.nomad.rpc.status.read"],
 ];
 
-/** Counts, times and traces the requests to the HTTP API. */
+/** Counts, times, logs and traces the requests to the HTTP API. */
 export class RequestMeter implements RequestObserver {
   readonly #telemetry: Telemetry;
   readonly #links: TraceLinks | undefined;
+  readonly #logger: Logger;
   readonly #counters = new Map<EndpointName, readonly MetricName<"counter">[]>();
   #connections = 0;
 
-  constructor(telemetry: Telemetry, links: TraceLinks | undefined) {
+  constructor(telemetry: Telemetry, links: TraceLinks | undefined, logger: Logger) {
     this.#telemetry = telemetry;
+    this.#logger = logger;
     this.#links = links;
     telemetry.metrics.addCollector(() => [reading("nomad.nomad.agent.http.connections", this.#connections)]);
   }
@@ -79,8 +82,10 @@ export class RequestMeter implements RequestObserver {
       const status = response.headersSent ? response.statusCode : 499;
       metrics.count("drover.http.requests", { endpoint, status: String(status) });
       if (isTimed) metrics.recordSince("drover.http.duration", startMs, { endpoint });
+      const [method, durationMs] = [incoming.method ?? "", Math.round(clock.monotonicMs() - startMs)];
+      // The route is logged instead of the address, which may contain a token or the path of a variable.
+      this.#logger.log("debug", "a request has ended", { method, route: path, status, durationMs });
       if (!context?.isSampled) return;
-      const method = incoming.method ?? "";
       const attributes = { "http.request.method": method, "http.route": path, "http.response.status_code": status };
       const error = status >= 500 ? `status ${status}` : undefined;
       tracer?.finish({ context, name: `${method} ${path}`, isRequest: true, startMs, attributes, error });

@@ -94,6 +94,9 @@ export class Worker {
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
       const finished = this.#finished(evaluation, decision, snapshotIndex);
       const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
+      const { id: evalId, namespace, jobId, triggeredBy } = evaluation;
+      const counts = { placed: verdict.accepted.length, unplacedGroups: decision.failures.size };
+      this.#ports.logger.log("debug", "a plan is submitted", { evalId, namespace, jobId, triggeredBy, ...counts });
       // Other workers may schedule while this plan is written, because its resources are counted from now on.
       guard[Symbol.dispose]();
       return await submitted;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AgentProcess, type AllocRow, drover, scriptJob, ServerRegion, until } from "#test/support";
 
-// The tests share two servers with access control, and a client. The last test stops the servers.
+// The tests share two servers with access control, and a client. The last tests stop the servers.
 const [token, SECRET] = [randomUUID(), "planted-secret"];
 const CLIENT = `name = "worker"
   enable_debug = true
@@ -34,9 +34,16 @@ async function run(command: string, ...more: string[]): Promise<string> {
   return (await drover([...command.split(" "), "-token", token, ...more], region.folder, follower.address)).out;
 }
 
+function monitor(address: string, query: string): Promise<Response> {
+  return send(address, `/v1/agent/monitor?plain=true&log_level=debug&tail=1000&${query}`);
+}
+
 /** Follows a monitor until its lines match, and returns them. */
 async function monitored(address: string, query: string, wanted: RegExp): Promise<string> {
-  const { body } = await send(address, `/v1/agent/monitor?plain=true&log_level=debug&tail=1000&${query}`);
+  return readUntil(await monitor(address, query), wanted);
+}
+
+async function readUntil({ body }: Response, wanted: RegExp): Promise<string> {
   let text = "";
   for await (const chunk of body as AsyncIterable<Uint8Array>)
     if (wanted.test((text += Buffer.from(chunk).toString()))) break;
@@ -93,6 +100,22 @@ test("any agent streams the log of any other", async () => {
     expect(await monitored(through, query, startOf(address))).toMatch(startOf(address));
 });
 
+test("the debug level shows the routes of requests, the plans and the states of tasks", async () => {
+  const [ofLeader, ofNode] = [await monitor(follower.address, "server_id=leader"), await monitor(client.address, "")];
+  await call("/v1/job/brief", scriptJob("brief", "true", { type: "batch" }));
+  const lines = await readUntil(ofLeader, /(?=[^]*a plan is)[^]*method=PUT/);
+  expect(lines).toMatch(/a plan is submitted .*jobId=brief triggeredBy=job-register placed=1/);
+  expect(lines).toMatch(/a request has ended method=PUT route=\/v1\/job\/:\S+ status=200/);
+  expect(await readUntil(ofNode, /is dead.*brief/)).toMatch(/a task is dead .*jobId=brief task=main failed=false/);
+});
+
+test("config validate refuses the telemetry with which an agent would not start", async () => {
+  const config = 'data_dir = "/data"\nserver { enabled = true }\ntelemetry { statsd_address = "localhost" }';
+  writeFileSync(join(region.folder, "statsd.hcl"), config);
+  const { code, out } = await drover(["config", "validate", "statsd.hcl"], region.folder);
+  expect([code, out]).toEqual([1, expect.stringContaining('statsd_address "localhost" is not an address')]);
+});
+
 test("monitor export prints the log file of a node", async () => {
   expect(await run("monitor export", "-on-disk", "-node-id", "worker")).toContain(
     `agent started http=${client.address}`,
@@ -124,6 +147,7 @@ test("an agent's configuration and its node both show the advertised address", a
 test("a debug bundle describes every agent, and contains none of the planted secrets", async () => {
   const out = await run("operator debug", "-duration", "1s", "-event-topic", "all", "-event-index", "1");
   const name = /Created debug archive: (.*)\.tar\.gz/.exec(out)?.[1] ?? out;
+  expect(out).not.toContain("Warning");
   execFileSync("tar", ["xzf", `${name}.tar.gz`], { cwd: region.folder });
   const folder = join(region.folder, name);
   const read = (file: string): string => readFileSync(join(folder, file), "utf8");
@@ -193,6 +217,14 @@ test("answers that come from the leader keep their CORS headers", async () => {
     const answer = await fetch(`${address}/v1/client/stats?node_id=${nodeId}`, { headers });
     expect([answer.status, answer.headers.get("access-control-allow-origin")]).toEqual([200, "*"]);
   }
+});
+
+test("monitor says that its agent has stopped", async () => {
+  const watcher = await monitor(follower.address, "");
+  const following = run("monitor", "-log-level", "error");
+  await readUntil(watcher, /a monitor follows the log level=error/);
+  await follower.kill();
+  expect(await following).toContain("==> The agent has stopped");
 });
 
 test("a client without servers still streams its log, and `drover check` reports it as critical", async () => {
