@@ -32,6 +32,7 @@ export { type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
+export { refusingTinyPieces, TOO_MANY_PIECES } from "./tiny-pieces.ts";
 export { Pipelining } from "./pipelining.ts";
 export type { MetricsAnswer } from "./metrics.ts";
 export { BODY_BYTES_MAX } from "./endpoint.ts";

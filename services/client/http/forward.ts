@@ -7,7 +7,7 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { forwardedHeaders, Pipelining, upgradingOnlyWebSockets } from "#core/api";
+import { forwardedHeaders, Pipelining, refusingTinyPieces, upgradingOnlyWebSockets } from "#core/api";
 
 const HEADER_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -17,7 +17,7 @@ export function createProxyServer(answer: (request: IncomingMessage, response: S
   const pipelining = new Pipelining();
   return createServer(
     {
-      IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
+      IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       headersTimeout: HEADER_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,

@@ -1,13 +1,15 @@
 import { type ServerResponse, STATUS_CODES } from "node:http";
 import { type Duplex, Readable } from "node:stream";
+import { TOO_MANY_PIECES } from "#core/api";
 import type { Outgoing } from "./respond.ts";
 import { ANSWER_PART_BYTES, partsOfAnswer } from "./slow-readers.ts";
 
 const NO_CONTENT = 204;
-/** The refusals of requests that Node's parser gives up on, by the code of its error. */
+/** The refusals of requests that cannot be read, by the code of the error. */
 const refusals: ReadonlyMap<string | undefined, readonly [status: number, reason: string]> = new Map([
   ["ERR_HTTP_REQUEST_TIMEOUT", [408, "this request did not arrive in time"]],
   ["HPE_HEADER_OVERFLOW", [431, "the address and the headers of this request are too long"]],
+  [TOO_MANY_PIECES, [400, "the body of this request has too many tiny chunks; send it in larger ones"]],
 ]);
 
 /** Whether an answer is written in one piece. */

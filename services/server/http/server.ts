@@ -18,6 +18,7 @@ import {
   Pipelining,
   preflightHeaders,
   refuseCaller,
+  refusingTinyPieces,
   type Route,
   routeOf,
   upgradingOnlyWebSockets,
@@ -130,7 +131,7 @@ export class HttpServer {
 
   #build(): Server {
     const server = createServer({
-      IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
+      IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       headersTimeout: HEADER_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,

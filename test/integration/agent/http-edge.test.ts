@@ -38,6 +38,23 @@ function ask(path: string, options: RequestOptions = {}, body = ""): Promise<Ans
   return askAgent(agent.address, path, options, body);
 }
 
+/** Sends bytes, and each further part once an answer arrives. Returns all that arrives until the agent hangs up. */
+async function converse(first: string, ...later: string[]): Promise<string> {
+  const socket = connect(port, hostname).on("error", () => undefined);
+  let received = "";
+  socket.on("data", (chunk) => {
+    received += chunk.toString();
+    socket.write(later.shift() ?? "");
+  });
+  socket.write(first);
+  await new Promise((resolve) => socket.once("close", resolve));
+  return received;
+}
+
+function head(line: string, ...headers: string[]): string {
+  return [`${line} HTTP/1.1`, "Host: localhost", ...headers, "\r\n"].join("\r\n");
+}
+
 describe("a foreign web page", () => {
   const body = JSON.stringify(scriptJob("planted", "true"));
 
@@ -108,6 +125,13 @@ describe("a caller that uses too many resources", () => {
   test("is told the route's limit on the size of the body", async () => {
     const answer = await ask("/v1/job/x/evaluate", { method: "PUT" }, "x".repeat(300_000));
     expect([answer.status, answer.text]).toEqual([413, "the body of this request may have at most 65536 bytes"]);
+  });
+
+  test.each(["/v1/jobs", "/v1/weather"])("cannot flood %s with tiny chunks", async (path) => {
+    const chunks = `${"1\r\nx\r\n".repeat(10_000)}0\r\n\r\n`;
+    const last = head("GET /v1/regions", "Connection: close");
+    const received = await converse(head(`PUT ${path}`, "Transfer-Encoding: chunked") + chunks + last);
+    expect(received).toContain("too many tiny chunks");
   });
 
   test("cannot use up the connections and waiting queries of others (CVE-2020-7218)", async () => {
