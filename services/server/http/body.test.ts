@@ -30,6 +30,14 @@ describe("the body of a request", () => {
     expect(((await read) as Buffer).toString()).toBe("helloworld");
   });
 
+  it("is copied as it arrives, so that its chunks need not be kept", async () => {
+    const [body, chunk] = [bodyOf(), Buffer.alloc(1)];
+    const read = new Bodies(new HeldTimers()).read(body, "a", 10);
+    for (const letter of "hello") body.emit("data", chunk.fill(letter));
+    body.end();
+    expect(((await read) as Buffer).toString()).toBe("hello");
+  });
+
   it("is refused as soon as it is too large, whether or not its length was declared", async () => {
     const bodies = new Bodies(new HeldTimers());
     expect(await bodies.read(bodyOf(11), "a", 10)).toMatchObject({ status: 413 });

@@ -23,7 +23,7 @@ export class Bodies {
     const declared = declaredBytes(stream);
     if (declared > bytesMax) return Promise.resolve(tooLarge(bytesMax));
     return new Promise((resolve) => {
-      const chunks: Buffer[] = [];
+      const body = new GrowingBuffer();
       let bytes = 0;
       const finish = (outcome: Buffer | Reply): void => {
         timeout.cancel();
@@ -35,19 +35,36 @@ export class Bodies {
         if (bytes + chunk.length > bytesMax) return finish(tooLarge(bytesMax));
         // The last chunk needs no quota, because it completes the body. A body that arrives in one chunk therefore gets
         // through even while slow ones use up the quota.
-        if (bytes + chunk.length === declared) return void chunks.push(chunk);
+        if (bytes + chunk.length === declared) return body.append(chunk);
         if (!this.#quota.take(caller, chunk.length))
           return finish(text("this server is receiving too many request bodies; try again in a second", 429));
         bytes += chunk.length;
-        chunks.push(chunk);
+        body.append(chunk);
       };
-      const end = (): void => finish(Buffer.concat(chunks));
+      const end = (): void => finish(body.content);
       const broken = (): void => finish(text("the body of this request ended too early", 400));
       const timeout = this.#timers.after(BODY_MS, () =>
         finish(text(`the body of this request did not arrive within ${BODY_MS / 1000} s`, 408)),
       );
       stream.on("data", take).on("end", end).on("close", broken);
     });
+  }
+}
+
+/** Collects chunks in one buffer. A list of chunks would cost hundreds of bytes for each, which no quota counts. */
+class GrowingBuffer {
+  #room: Buffer = Buffer.alloc(0);
+  #length = 0;
+
+  get content(): Buffer {
+    return this.#room.subarray(0, this.#length);
+  }
+
+  append(chunk: Buffer): void {
+    const length = this.#length + chunk.length;
+    if (length > this.#room.length) this.#room = Buffer.concat([this.content], Math.max(length, 2 * this.#room.length));
+    chunk.copy(this.#room, this.#length);
+    this.#length = length;
   }
 }
 
