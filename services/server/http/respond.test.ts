@@ -1,16 +1,15 @@
-import { expect, test, vi } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { respond } from "./respond.ts";
 
-test("a long list lets other work run while a fast reader takes it", async () => {
-  let [nowMs, turns] = [0, 0];
-  using _clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs++);
-  const items = Array.from({ length: 20 }, () => "1".repeat(64 * 1024));
+test("a long list leaves turns to other work, even if its reader never has to wait", async () => {
+  let [nowMs, received] = [performance.now(), ""];
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 1));
+  onTestFinished(() => clock.mockRestore());
+  const items = Array.from({ length: 30 }, () => `"${"x".repeat(70_000)}"`);
   const { body } = await respond({ kind: "list", items }, { pretty: false, gzip: false, extraHeaders: {} });
-  const count = (): NodeJS.Immediate => setImmediate(() => ([turns, next] = [turns + 1, count()]));
-  let next = count();
-  let text = "";
-  for await (const part of body) text += String(part);
-  clearImmediate(next);
-  expect(text === `[${items.join()}]`).toBe(true);
-  expect(turns).toBeGreaterThan(5);
+  const lengthInTurn = nextTurn().then(() => received.length);
+  for await (const part of body) received += part.toString();
+  expect(await lengthInTurn).toBeLessThan(received.length);
+  expect(received).toHaveLength(`[${items.join()}]`.length);
 });

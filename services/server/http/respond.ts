@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createGzip, gzip } from "node:zlib";
 import { indentJson } from "#core/wire";
-import { SLICE_MS } from "./json-list.ts";
+import { paced } from "./paced.ts";
 import type { Reply } from "./reply.ts";
 
 const TEXT = "text/plain; charset=utf-8";
@@ -68,7 +68,7 @@ function respondList(
   // `bodies`, where it would be stored as the unindented form.
   const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
   if (second.done) return respond(short, { ...options, pretty: false });
-  const body = Readable.from(paced([first, second.value], parts), { objectMode: false });
+  const body = Readable.from(paced(joined([first, second.value], parts)), { objectMode: false });
   const common = { "Content-Type": "application/json", ...headers };
   if (!options.gzip) return { status: 200, headers: common, body };
   return {

@@ -1,9 +1,8 @@
-import { expect, test } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { uncheckedCaller } from "#core/acl";
 import { EventBroker } from "#core/events";
 import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/models";
-import { Cancellation } from "../cancellation.ts";
-import { YieldQueue } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
 import { eventHandlers } from "./events.ts";
@@ -21,7 +20,7 @@ async function openStream() {
     options: { minIndex: 0 },
     cancellation: new Cancellation(),
   };
-  const ports = { events, timers: clock, yieldQueue: new YieldQueue() };
+  const ports = { events, timers: clock };
   const reply = await eventHandlers["events.stream"](request as unknown as ApiRequest, ports as unknown as HttpPorts);
   if (reply.kind !== "stream") throw new Error(JSON.stringify(reply));
   const chunks = reply.chunks[Symbol.asyncIterator]();
@@ -45,4 +44,20 @@ test("a reader that is too slow is told so in the last line of its stream", asyn
   await read();
   for (let index = 1; index <= 20_001; index++) change(index);
   expect([await read(), await read()]).toEqual([expect.stringMatching(/^\{"Error":".*not read in time/), undefined]);
+});
+
+test("streams that are woken together do not all encode their events in one turn", async () => {
+  const streams = await Promise.all(Array.from({ length: 20 }, openStream));
+  for (const { read } of streams) await read();
+  let [nowMs, sent] = [performance.now(), 0];
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 1));
+  onTestFinished(() => clock.mockRestore());
+  const sentInTurn = nextTurn().then(() => sent);
+  const reads: Promise<unknown>[] = [];
+  for (const { change, read } of streams) {
+    change(7);
+    reads.push(read().then(() => sent++));
+  }
+  await Promise.all(reads);
+  expect(await sentInTurn).toBeLessThan(streams.length);
 });

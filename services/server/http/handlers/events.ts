@@ -1,13 +1,13 @@
 import type { Caller } from "#core/acl";
 import { failure } from "#core/base";
 import { batchParts, parseTopics, type Subscription } from "#core/events";
+import { paced } from "../paced.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 const HEARTBEAT_MS = 10_000;
 const HEARTBEAT = "{}\n";
-const EVENTS_PER_TURN = 100;
 
 interface Reader {
   wake?: () => void;
@@ -61,16 +61,11 @@ async function* lines(
   ports: HttpPorts,
 ): AsyncGenerator<string> {
   yield HEARTBEAT;
-  let sent = 0;
   while (!signal.aborted) {
     const batches = subscription.take();
     if (!batches.ok) return yield `${JSON.stringify({ Error: batches.failure.message })}\n`;
     if (batches.value.length === 0 && !(await isWoken(reader, ports))) yield HEARTBEAT;
-    for (const batch of batches.value)
-      for (const part of batchParts(batch)) {
-        yield part;
-        if (++sent % EVENTS_PER_TURN === 0) await ports.yieldQueue.next();
-      }
+    for (const batch of batches.value) yield* paced(batchParts(batch));
   }
 }
 
