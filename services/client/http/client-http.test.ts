@@ -61,6 +61,10 @@ describe("a request that an agent forwards to a server", () => {
     expect(await forwardedNames("X-Nomad-Token: abc")).toContain("x-nomad-token");
   });
 
+  it("keeps the headers that follow a thousand others", async () => {
+    expect(await forwardedNames(...Array<string>(1100).fill("A: 1"), "Last: 1")).toContain("last");
+  });
+
   it("loses the headers that concern only one connection, because some of them would crash the agent", async () => {
     const names = await forwardedNames("Trailer: x", "TE: trailers", "Keep-Alive: timeout=5", "Upgrade: h2c");
     expect(names.toSorted()).toEqual(["connection", "host"]);

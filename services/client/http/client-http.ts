@@ -62,6 +62,8 @@ export class ClientHttp {
     this.#access = new AgentAccess(this.#toServer, ports.aclEnabled);
     this.#diagnosis = new OwnDiagnosis(ports, this.#access);
     this.#server = createProxyServer((request, response) => this.#answer(request, response));
+    // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
+    this.#server.maxHeadersCount = 0;
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#server.on("connection", (socket) => this.#connections.opened(socket));

@@ -136,6 +136,8 @@ export class HttpServer {
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
     });
+    // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
+    server.maxHeadersCount = 0;
     server.maxConnections = CONNECTIONS_MAX;
     server.on("connection", (socket) => this.#connections.opened(socket));
     server.on("connection", (socket) => this.#ports.observer?.connected(socket));

@@ -69,6 +69,11 @@ describe("a foreign web page", () => {
     expect(await agent.call("/v1/jobs")).toEqual([]);
   });
 
+  test("cannot hide its origin behind a thousand other headers", async () => {
+    const headers = [...Array<string>(1100).fill("A: 1"), "Origin: https://evil.example", "Connection: close"];
+    expect(await converse(head("PUT /v1/system/gc", ...headers))).toContain("403 Forbidden");
+  });
+
   test("cannot read from the agent by pointing its own host name at the agent's address (DNS rebinding)", async () => {
     const answer = await ask("/v1/jobs", { headers: { host: "evil.example:4646" } });
     expect([answer.status, answer.text]).toEqual([403, 'this agent is not known as "evil.example:4646"']);
