@@ -9,6 +9,8 @@ const PIPELINED_REQUESTS_MAX = 16;
  */
 interface QueuedResponse {
   readonly socket: unknown;
+  readonly req: { readonly headers: { readonly upgrade?: string | undefined } };
+  shouldKeepAlive: boolean;
   once(event: "socket", listener: () => void): unknown;
 }
 
@@ -21,6 +23,9 @@ export class Pipelining {
   readonly #waiting = new WeakMap<CallerSocket, number>();
 
   inTurn(socket: CallerSocket, response: QueuedResponse, start: () => void): void {
+    // Node drops the bytes that arrive together with an offer to upgrade. It could then take the body of the next
+    // request for a request of its own.
+    if (response.req.headers.upgrade !== undefined) response.shouldKeepAlive = false;
     if (response.socket) return start();
     if (this.#count(socket, 1) > PIPELINED_REQUESTS_MAX) return void socket.destroy();
     response.once("socket", () => {

@@ -160,3 +160,12 @@ describe("a caller that uses too many resources", () => {
     await expect.poll(async () => (await ask("/v1/status/leader", greedy)).status, { timeout: 20_000 }).toBe(200);
   });
 });
+
+describe("a caller that bends the protocol", () => {
+  test("cannot smuggle a request in a body after an offer to upgrade", async () => {
+    const smuggled = head("GET /v1/regions", "Connection: close");
+    const offer = head("GET /v1/status/leader", "Connection: Upgrade", "Upgrade: h2c");
+    const received = await converse(offer + head("PUT /v1/jobs", `Content-Length: ${smuggled.length}`), smuggled);
+    expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(["HTTP/1.1 200"]);
+  });
+});
