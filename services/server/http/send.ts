@@ -41,6 +41,16 @@ export function send(outgoing: Outgoing, response: ServerResponse): Promise<void
 export function refuseMalformed({ code }: NodeJS.ErrnoException, socket: Duplex): void {
   const [status, reason] = refusals.get(code) ?? [400, "this request is not valid HTTP"];
   const head = `Connection: close\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${reason.length}`;
-  if (socket.writable) socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${head}\r\n\r\n${reason}`);
+  if (socket.writable && !owesAnswer(socket))
+    socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${head}\r\n\r\n${reason}`);
   socket.destroy();
+}
+
+/**
+ * Whether an answer has begun, or a complete request waits for one. A refusal would then become a part of that answer,
+ * or tell the caller that a request has failed although it takes effect.
+ */
+function owesAnswer(socket: Duplex): boolean {
+  const response = Reflect.get(socket, "_httpMessage") as ServerResponse | null | undefined;
+  return Boolean(response && (response.headersSent || response.req.complete));
 }

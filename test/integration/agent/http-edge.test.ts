@@ -162,6 +162,12 @@ describe("a caller that uses too many resources", () => {
 });
 
 describe("a caller that bends the protocol", () => {
+  test("is told so, unless the refusal would pass for the answer to an earlier request", async () => {
+    expect(await converse("\u0001")).toContain("not valid HTTP");
+    expect(await converse(`${head("GET /v1/jobs?index=1000000")}\u0001`)).toBe("");
+    expect(await converse(head("GET /v1/event/stream"), "\u0001")).not.toContain("not valid HTTP");
+  });
+
   test("cannot smuggle a request in a body after an offer to upgrade", async () => {
     const smuggled = head("GET /v1/regions", "Connection: close");
     const offer = head("GET /v1/status/leader", "Connection: Upgrade", "Upgrade: h2c");
