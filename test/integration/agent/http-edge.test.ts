@@ -162,6 +162,12 @@ describe("a caller that uses too many resources", () => {
 });
 
 describe("a caller that bends the protocol", () => {
+  test("is not redirected to another site, or sent its own markup", async () => {
+    const received = await converse(head('GET /\\evil.example//"><b>', "Connection: close"));
+    expect(received).toContain("Location: /%5Cevil.example/%22%3E%3Cb%3E\r\n");
+    expect(received).not.toContain("<b>");
+  });
+
   test("is told so, unless the refusal would pass for the answer to an earlier request", async () => {
     expect(await converse("\u0001")).toContain("not valid HTTP");
     expect(await converse(`${head("GET /v1/jobs?index=1000000")}\u0001`)).toBe("");

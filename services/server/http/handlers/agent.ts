@@ -40,7 +40,9 @@ const collectGarbage: Handler = async (_, ports) => {
   return done.ok ? { kind: "empty", status: 200 } : failed(done.failure);
 };
 
-export function redirect(location: string): Reply {
+export function redirect(target: string): Reply {
+  // The target comes from the request. These characters could add markup, and browsers read `/\host` as another site.
+  const location = target.replace(/["<>\\]/g, encodeURIComponent);
   return {
     kind: "html",
     status: 307,
