@@ -19,6 +19,8 @@ export function createProxyServer(answer: (request: IncomingMessage, response: S
     {
       IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       headersTimeout: HEADER_TIMEOUT_MS,
+      // Node checks its timeouts only at this interval, which is 30 s by default.
+      connectionsCheckingInterval: HEADER_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
     },

@@ -139,6 +139,10 @@ describe("a caller that uses too many resources", () => {
     expect(received).toContain("too many tiny chunks");
   });
 
+  test("cannot keep a silent connection open for long", { timeout: 20_000 }, async () => {
+    expect(await converse("")).toContain("408 Request Timeout");
+  });
+
   test("cannot use up the connections and waiting queries of others (CVE-2020-7218)", async () => {
     const greedy = { localAddress: "127.0.0.2" };
     const parked: Socket[] = [];
