@@ -84,7 +84,7 @@ export class Capture {
   async run(): Promise<void> {
     const { targets, durationMs } = this.#plan;
     const ended = new AbortController();
-    // The requests to all agents listen to these signals. By default, Node.js warns of a leak beyond ten listeners.
+    // Each open request listens to one of these signals, and Node would warn of a leak beyond ten.
     setMaxListeners(0, ended.signal, this.#context.signal);
     const streams = [...targets.map((target) => this.#log(target, ended.signal)), this.#events(ended.signal)];
     await Promise.all([

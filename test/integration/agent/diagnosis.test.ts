@@ -146,6 +146,7 @@ test("an agent's configuration and its node both show the advertised address", a
 
 test("a debug bundle describes every agent, and contains none of the planted secrets", async () => {
   const out = await run("operator debug", "-duration", "1s", "-event-topic", "all", "-event-index", "1");
+  expect(out).not.toContain("MaxListenersExceededWarning");
   const name = /Created debug archive: (.*)\.tar\.gz/.exec(out)?.[1] ?? out;
   expect(out).not.toContain("Warning");
   execFileSync("tar", ["xzf", `${name}.tar.gz`], { cwd: region.folder });
