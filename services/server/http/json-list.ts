@@ -1,9 +1,12 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { err, ok, type Result } from "#core/base";
 import type { AnswerMemory } from "./answer-memory.ts";
 import type { Cancellation } from "./cancellation.ts";
 
-/** The time for which a list is searched, encoded or sent before other requests get their turn. */
-export const SLICE_MS = 2;
+/** The time for which a list is encoded before other requests get their turn. */
+const SLICE_MS = 3;
+/** The time in one turn of the event loop for which all answers together may produce parts to send. */
+const SENDING_MS = 10;
 /** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
 const HUNG_UP = err("cancelled", "the caller has hung up");
@@ -78,6 +81,7 @@ function flattened(text: string): string {
 export class YieldQueue {
   readonly #nextTurn: (run: () => void) => void;
   #last: Promise<void> = Promise.resolve();
+  #sending: { readonly endMs: number; readonly renewed: Promise<unknown> } | undefined;
 
   constructor(nextTurn: (run: () => void) => void = setImmediate) {
     this.#nextTurn = nextTurn;
@@ -87,6 +91,26 @@ export class YieldQueue {
   next(): Promise<void> {
     this.#last = this.#last.then(() => new Promise((resolve) => this.#nextTurn(resolve)));
     return this.#last;
+  }
+
+  /**
+   * Produces the parts of an answer over as many turns as they need. Backpressure does not ensure that, because writes
+   * to a fast reader complete at once, and one change may wake a thousand streams.
+   */
+  async *paced(parts: Iterator<string>): AsyncGenerator<string> {
+    for (;;) {
+      this.#sending ??= {
+        endMs: performance.now() + SENDING_MS,
+        renewed: nextTurn().then(() => (this.#sending = undefined)),
+      };
+      if (performance.now() > this.#sending.endMs) {
+        await this.#sending.renewed;
+        continue;
+      }
+      const part = parts.next();
+      if (part.done) return;
+      yield part.value;
+    }
   }
 }
 

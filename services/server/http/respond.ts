@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createGzip, gzip } from "node:zlib";
 import { indentJson } from "#core/wire";
-import { paced } from "./paced.ts";
+import type { YieldQueue } from "./json-list.ts";
 import type { Reply } from "./reply.ts";
 
 const TEXT = "text/plain; charset=utf-8";
@@ -20,6 +20,7 @@ export interface RespondOptions {
   readonly pretty: boolean;
   readonly gzip: boolean;
   readonly extraHeaders: Readonly<Record<string, string>>;
+  readonly yieldQueue: YieldQueue;
 }
 
 /** The approximate length of the parts in which a long list is sent. */
@@ -68,7 +69,7 @@ function respondList(
   // `bodies`, where it would be stored as the unindented form.
   const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
   if (second.done) return respond(short, { ...options, pretty: false });
-  const body = Readable.from(paced(joined([first, second.value], parts)), { objectMode: false });
+  const body = Readable.from(options.yieldQueue.paced(joined([first, second.value], parts)), { objectMode: false });
   const common = { "Content-Type": "application/json", ...headers };
   if (!options.gzip) return { status: 200, headers: common, body };
   return {

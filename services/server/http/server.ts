@@ -32,7 +32,6 @@ import { Bodies, hasBody, refuseUpload } from "./body.ts";
 import { Cancellation } from "./cancellation.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
-import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf, needsLargeJob } from "./regions/destination.ts";
 import { Everywhere, prepareEverywhere } from "./regions/everywhere.ts";
@@ -200,7 +199,7 @@ export class HttpServer {
     this.#ports.report(failureOf(error));
     if (response.headersSent) return void response.destroy();
     for (const name of response.getHeaderNames()) response.removeHeader(name);
-    respond(failed(INTERNAL), { pretty: false, gzip: false, extraHeaders: {} })
+    respond(failed(INTERNAL), { pretty: false, gzip: false, extraHeaders: {}, yieldQueue: this.#ports.yieldQueue })
       .then((outgoing) => send(outgoing, response))
       .catch(() => response.destroy());
   }
@@ -358,6 +357,7 @@ export class HttpServer {
     const outgoing = await respond(answer, {
       pretty: pretty !== null && pretty !== "0",
       gzip: acceptsGzip(incoming),
+      yieldQueue: this.#ports.yieldQueue,
       extraHeaders: {
         ...(offersCors(path) && { Vary: "Accept-Encoding, Origin" }),
         ...this.#ports.responseHeaders,

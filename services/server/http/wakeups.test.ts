@@ -4,6 +4,7 @@ import { CallerQuota } from "#core/api";
 import { err, ok } from "#core/base";
 import { Store, Watches, watchKey } from "#core/store";
 import { realTimers } from "#test/clients";
+import { YieldQueue } from "./json-list.ts";
 import { AnswerMemory, listLengthQuota } from "./answer-memory.ts";
 import { Cancellation } from "./cancellation.ts";
 import type { HttpPorts } from "./ports.ts";
@@ -66,7 +67,7 @@ describe("the blocking queries that one write wakes", () => {
     readers.write();
     await new Promise(setImmediate);
     expect(answered).toBeLessThan(200);
-    const options = { pretty: false, gzip: true, extraHeaders: {} };
+    const options = { pretty: false, gzip: true, extraHeaders: {}, yieldQueue: new YieldQueue() };
     const sent = await Promise.all(replies.map(async (reply) => (await respond(await reply, options)).body));
     expect([readers.encodings, new Set(sent).size]).toEqual([1, 1]);
   });

@@ -3,11 +3,13 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { uncheckedCaller } from "#core/acl";
 import { EventBroker } from "#core/events";
 import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/models";
+import { YieldQueue } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
 import { eventHandlers } from "./events.ts";
 
 const { store } = regionBook([sampleNode(1)], [sampleJob()]);
+const yieldQueue = new YieldQueue();
 const rows = [{ table: "jobs", id: "web", namespace: "default", kind: "upsert" }] as const;
 
 async function openStream() {
@@ -20,7 +22,7 @@ async function openStream() {
     options: { minIndex: 0 },
     cancellation: new Cancellation(),
   };
-  const ports = { events, timers: clock };
+  const ports = { events, timers: clock, yieldQueue };
   const reply = await eventHandlers["events.stream"](request as unknown as ApiRequest, ports as unknown as HttpPorts);
   if (reply.kind !== "stream") throw new Error(JSON.stringify(reply));
   const chunks = reply.chunks[Symbol.asyncIterator]();

@@ -1,7 +1,6 @@
 import type { Caller } from "#core/acl";
 import { failure } from "#core/base";
 import { batchParts, parseTopics, type Subscription } from "#core/events";
-import { paced } from "../paced.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
@@ -65,7 +64,7 @@ async function* lines(
     const batches = subscription.take();
     if (!batches.ok) return yield `${JSON.stringify({ Error: batches.failure.message })}\n`;
     if (batches.value.length === 0 && !(await isWoken(reader, ports))) yield HEARTBEAT;
-    for (const batch of batches.value) yield* paced(batchParts(batch));
+    for (const batch of batches.value) yield* ports.yieldQueue.paced(batchParts(batch));
   }
 }
 
