@@ -38,7 +38,8 @@ function load(file) {
 /** The name of a bundle contains a hash of its content, so saved bytecode can never belong to another source. */
 function saveBytecode(file) {
   const unfinished = `${file}.${process.pid}`;
-  fs.writeFileSync(unfinished, compile(file).createCachedData());
+  // V8 crashes on bytecode with holes, which a power failure could leave in a file that was not flushed.
+  fs.writeFileSync(unfinished, compile(file).createCachedData(), { flush: true });
   fs.renameSync(unfinished, `${file}.bytecode`);
 }
 
