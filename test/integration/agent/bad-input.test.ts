@@ -222,3 +222,8 @@ test("an agent refuses -meta without a value", async () => {
   const { code, out } = await drover(["agent", "-meta", "rack"], folder, agent.address);
   expect([code, out]).toEqual([1, expect.stringContaining('-meta "rack" must have the form name=value')]);
 });
+
+test("a check-and-set index that no log can reach is refused", async () => {
+  const answer = await put("/v1/operator/scheduler/configuration?cas=9007199254740993", "{}");
+  expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("Error parsing cas value")]);
+});

@@ -30,7 +30,7 @@ const write: Handler = async (request, ports) => {
   const sent = readConfiguration(request);
   if (!sent.ok) return failed(sent.failure);
   const cas = request.query("cas") ?? "";
-  if (!/^\d*$/.test(cas)) {
+  if (!/^\d{0,15}$/.test(cas)) {
     const reason = `strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`;
     return failed(err("bad_request", `Error parsing cas value: ${reason}`, { field: "cas" }).failure);
   }
