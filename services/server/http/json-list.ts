@@ -3,10 +3,10 @@ import { err, ok, type Result } from "#core/base";
 import type { AnswerMemory } from "./answer-memory.ts";
 import type { Cancellation } from "./cancellation.ts";
 
-/** The time for which a list is encoded before other requests get their turn. */
-const SLICE_MS = 3;
+/** The time for which a list is searched or encoded before other requests get their turn. */
+export const SLICE_MS = 2;
 /** The time in one turn of the event loop for which all answers together may produce parts to send. */
-const SENDING_MS = 10;
+const SENDING_MS = 3;
 /** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
 const HUNG_UP = err("cancelled", "the caller has hung up");

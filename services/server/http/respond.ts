@@ -1,5 +1,4 @@
 import { Readable } from "node:stream";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createGzip, gzip } from "node:zlib";
 import { indentJson } from "#core/wire";
@@ -79,16 +78,9 @@ function respondList(
   };
 }
 
-/** Pauses between slices of parts. A connection would otherwise take megabytes in one turn if its reader is fast. */
-async function* paced(first: readonly string[], rest: Iterable<string>): AsyncGenerator<string> {
-  let endMs = performance.now() + SLICE_MS;
+function* joined(first: readonly string[], rest: Iterable<string>): Generator<string> {
   yield* first;
-  for (const part of rest) {
-    yield part;
-    if (performance.now() < endMs) continue;
-    await nextTurn();
-    endMs = performance.now() + SLICE_MS;
-  }
+  yield* rest;
 }
 
 /** Returns the JSON of a list in parts. Each item is indented separately. */

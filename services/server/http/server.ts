@@ -32,6 +32,7 @@ import { Bodies, hasBody, refuseUpload } from "./body.ts";
 import { Cancellation } from "./cancellation.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
+import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf, needsLargeJob } from "./regions/destination.ts";
 import { Everywhere, prepareEverywhere } from "./regions/everywhere.ts";

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { uncheckedCaller } from "#core/acl";
 import { EventBroker } from "#core/events";
 import { ManualLeader, regionBook, sampleJob, sampleNode } from "#test/models";
+import { Cancellation } from "../cancellation.ts";
 import { YieldQueue } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
