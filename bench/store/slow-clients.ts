@@ -6,6 +6,8 @@ import { report } from "../ratio.ts";
 import { MeasuredServer } from "./measured-server.ts";
 
 const CLIENTS = 10_000;
+/** Some clients are always between two connections, because the server has just cut them off. */
+const SPARE_CLIENTS = 1000;
 /** With their metadata, these jobs make a list of 8 MB, which does not fit into the buffers of a connection. */
 const LARGE_JOBS = 160;
 const META_LENGTH = 50_000;
@@ -21,7 +23,7 @@ export function slowClients(): Promise<boolean> {
     await Promise.all([besieged, quiet].map(registerJobs));
     for (let pair = 0; pair < WARM_UP_PAIRS; pair++) for (const server of [besieged, quiet]) await latencyMs(server);
     const script = fileURLToPath(new URL("./slow-clients-main.js", import.meta.url));
-    const clients = fork(script, [besieged.ports.http, CLIENTS].map(String));
+    const clients = fork(script, [besieged.ports.http, CLIENTS + SPARE_CLIENTS].map(String));
     try {
       await once(clients, "message");
       const pairs: (readonly [besiegedMs: number, quietMs: number])[] = [];
@@ -33,7 +35,7 @@ export function slowClients(): Promise<boolean> {
         values: pairs.map(([, quietMs]) => quietMs),
       });
       return [
-        report({ name: "slow clients that are connected", values: [connected], atLeast: CLIENTS * 0.99 }),
+        report({ name: "slow clients that are connected", values: [connected], atLeast: CLIENTS }),
         report({
           name: "p99 of a normal client with ÷ without slow clients",
           values: pairs.map(([a, b]) => a / b),
