@@ -81,10 +81,12 @@ export class LogFollower {
       const before = this.#count;
       await this.#merge.printNewLines(true);
       if (this.#count > before || !this.lines.peek()) this.#show();
-      this.problem.value = this.#failures.values().next().value ?? "";
+      // A node whose allocations are lost or gone is never asked again, so its failure would never clear.
+      const problem = this.#logs.map(({ nodeId }) => this.#failures.get(nodeId)).find(Boolean);
+      this.problem.value = problem ?? "";
       const growing = this.#logs.filter(({ isFinal }) => !isFinal);
       if (this.#count > before) this.#closeStreams();
-      else if (this.#failures.size > 0 || growing.length > STREAMS_MAX) await pause(CHECK_MS);
+      else if (problem || growing.length > STREAMS_MAX) await pause(CHECK_MS);
       else if (!this.#mayHaveGrown) await this.#awaitGrowth(growing);
       await pause(ROUND_PAUSE_MS);
     }
