@@ -50,6 +50,10 @@ export function megahertzText(megahertz: number): string {
   return megahertz < 1000 ? `${megahertz} MHz` : `${Number((megahertz / 1000).toFixed(1))} GHz`;
 }
 
+export function addressText(host: string, port: number): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
 /** Shows a message of the agent, in which commands stand between backquotes. */
 export function Prose({ text }: { readonly text: string }) {
   return <>{text.split("`").map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part))}</>;

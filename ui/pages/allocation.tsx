@@ -4,7 +4,7 @@ import { Moments } from "../design/figures.tsx";
 import { Empty, Facts, Notice, Page, Panel, Tabs, Tag } from "../design/layout.tsx";
 import { Status, type Tone, toneOf } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
-import { Ago, mebibytesText, megahertzText, numberText, sentence } from "../design/text.tsx";
+import { addressText, Ago, mebibytesText, megahertzText, numberText, sentence } from "../design/text.tsx";
 import { Actions } from "../parts/action.tsx";
 import { allocationReason, Allocations, allocationStatus } from "../parts/allocations.tsx";
 import { Lazy, Loaded, RegionChoice, RegionNotices } from "../parts/loaded.tsx";
@@ -252,13 +252,7 @@ function About({ allocation }: Props) {
           ["Replaces", other(allocation.previousAllocation)],
           ["Replaced by", other(allocation.nextAllocation)],
           ...(allocatedResources?.shared.ports ?? []).map(
-            ({ label, hostIp, value }) =>
-              [
-                `Port ${label}`,
-                <code>
-                  {hostIp}:{value}
-                </code>,
-              ] as const,
+            ({ label, hostIp, value }) => [`Port ${label}`, <code>{addressText(hostIp, value)}</code>] as const,
           ),
         ]}
       />

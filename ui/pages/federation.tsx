@@ -5,7 +5,7 @@ import { Meter } from "../design/figures.tsx";
 import { Empty, Name, Page, Panel } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
-import { counted, durationText, numberText, Prose, sentence } from "../design/text.tsx";
+import { addressText, counted, durationText, numberText, Prose, sentence } from "../design/text.tsx";
 import { List, Loaded } from "../parts/loaded.tsx";
 import { useApp } from "../state/app.ts";
 import { pageHref } from "../state/links.ts";
@@ -88,15 +88,7 @@ export function ServersPage() {
           { title: "Place", width: 16, value: ({ tags }) => `${tags?.["region"]} / ${tags?.["dc"]}` },
           { title: "Status", width: 13, value: ({ status }) => status, cell: ({ status }) => <Status word={status} /> },
           { title: "Reason", cell: ({ reason }) => <span class="muted">{reason}</span> },
-          {
-            title: "Address",
-            width: 22,
-            cell: ({ addr, port }) => (
-              <code>
-                {addr}:{port}
-              </code>
-            ),
-          },
+          { title: "Address", width: 22, cell: ({ addr, port }) => <code>{addressText(addr, port)}</code> },
           {
             title: "Log index",
             width: 11,

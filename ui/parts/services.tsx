@@ -2,6 +2,7 @@ import { shortId } from "#core/base";
 import type { ServiceRegistration } from "#core/model";
 import { Empty } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
+import { addressText } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { allocationHref } from "../state/links.ts";
 import type { Live } from "../state/store.ts";
@@ -13,8 +14,7 @@ export const SERVICES_ADVICE =
 export function ServiceInstances({ live }: { readonly live: Live<ServiceRegistration> }) {
   const region = useRegion();
   const statusOf = ({ notReady }: ServiceRegistration): string => (notReady ? "unhealthy" : "ready");
-  const addressOf = ({ address, port }: ServiceRegistration): string =>
-    `${address.includes(":") ? `[${address}]` : address}:${port}`;
+  const addressOf = ({ address, port }: ServiceRegistration): string => addressText(address, port);
   return (
     <List
       label="Instances"
