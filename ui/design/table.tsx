@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { useVisibleRows } from "./hooks.ts";
+import { Ago } from "./text.tsx";
 
 /** A longer table renders only its visible rows, and shortens its cells to one line. */
 const SHORT_ROWS_MAX = 50;
@@ -17,6 +18,15 @@ export interface Column<T> {
   /** Returns the value by which rows are sorted and searched. Without `cell`, it is also shown. */
   readonly value?: (row: T) => string | number;
   readonly cell?: (row: T) => ComponentChildren;
+}
+
+export function timeColumn<T>(title: string, timeMsOf: (row: T) => number): Column<T> {
+  const cell = (row: T) => (
+    <span class="muted">
+      <Ago timeMs={timeMsOf(row)} />
+    </span>
+  );
+  return { title, width: 11, isRight: true, alwaysFits: true, cell };
 }
 
 export interface TableProps<T> {

@@ -1,6 +1,7 @@
 import { signal, useComputed, useSignal } from "@preact/signals";
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
+import { shortId } from "#core/base";
 
 /** Holds the current time, which the shell updates every second. */
 export const Clock = createContext(signal(Date.now()));
@@ -27,6 +28,15 @@ export function Ago({ timeMs }: { readonly timeMs: number }) {
     return distanceMs > 0 ? `${durationText(distanceMs)} ago` : `in ${durationText(-distanceMs)}`;
   });
   return timeMs > 0 ? <time title={new Date(timeMs).toString()}>{text}</time> : null;
+}
+
+/** Links to an object by the short form of its ID. */
+export function IdLink({ id, href }: { readonly id: string; readonly href: string }) {
+  return (
+    <a class="mono" href={href}>
+      {shortId(id)}
+    </a>
+  );
 }
 
 export function numberText(value: number): string {

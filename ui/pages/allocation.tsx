@@ -4,7 +4,7 @@ import { Moments } from "../design/figures.tsx";
 import { Empty, Facts, Notice, Page, Panel, Tabs, Tag } from "../design/layout.tsx";
 import { Status, type Tone, toneOf } from "../design/status.tsx";
 import { Table } from "../design/table.tsx";
-import { addressText, Ago, mebibytesText, megahertzText, numberText, sentence } from "../design/text.tsx";
+import { addressText, Ago, IdLink, mebibytesText, megahertzText, numberText, sentence } from "../design/text.tsx";
 import { Actions } from "../parts/action.tsx";
 import { allocationReason, Allocations, allocationStatus } from "../parts/allocations.tsx";
 import { Lazy, Loaded, RegionChoice, RegionNotices } from "../parts/loaded.tsx";
@@ -224,12 +224,7 @@ function About({ allocation }: Props) {
     useRegion(),
     allocation,
   ];
-  const other = (otherId: string) =>
-    otherId && (
-      <a class="mono" href={allocationHref(otherId, region)}>
-        {shortId(otherId)}
-      </a>
-    );
+  const other = (otherId: string) => otherId && <IdLink id={otherId} href={allocationHref(otherId, region)} />;
   return (
     <Panel title="About">
       <Facts
@@ -243,12 +238,7 @@ function About({ allocation }: Props) {
           ],
           ["Node", <a href={nodeHref(nodeId, region)}>{nodeName}</a>],
           ["Created", <Ago timeMs={allocation.createTimeMs} />],
-          [
-            "Evaluation",
-            <a class="mono" href={evaluationHref(evalId, region)}>
-              {shortId(evalId)}
-            </a>,
-          ],
+          ["Evaluation", <IdLink id={evalId} href={evaluationHref(evalId, region)} />],
           ["Replaces", other(allocation.previousAllocation)],
           ["Replaced by", other(allocation.nextAllocation)],
           ...(allocatedResources?.shared.ports ?? []).map(

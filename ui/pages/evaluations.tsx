@@ -2,7 +2,7 @@ import { shortId } from "#core/base";
 import { Evaluation } from "#core/model";
 import { Empty, Facts, Page, Panel } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import { Ago, numberText } from "../design/text.tsx";
+import { Ago, IdLink, numberText } from "../design/text.tsx";
 import { evaluationReason, Evaluations } from "../parts/evaluations.tsx";
 import { Loaded, RegionChoice } from "../parts/loaded.tsx";
 import { useParameter, useRegion } from "../state/app.ts";
@@ -27,12 +27,7 @@ export function EvaluationsPage() {
 
 function Chosen({ id }: { readonly id: string }) {
   const [region, live] = [useRegion(), useLive("evaluation.read", Evaluation, { params: { id } })];
-  const other = (otherId: string) =>
-    otherId && (
-      <a class="mono" href={evaluationHref(otherId, region)}>
-        {shortId(otherId)}
-      </a>
-    );
+  const other = (otherId: string) => otherId && <IdLink id={otherId} href={evaluationHref(otherId, region)} />;
   return (
     <Panel title={`Evaluation ${shortId(id)}`} note={live.rows[0] && <Status word={live.rows[0].status} isPill />}>
       <Loaded
@@ -51,14 +46,7 @@ function Chosen({ id }: { readonly id: string }) {
               ["Job", <a href={jobHref({ namespace: found.namespace, id: found.jobId }, region)}>{found.jobId}</a>],
               ["Reason", evaluationReason(found)],
               ["Trigger", found.triggeredBy],
-              [
-                "Node",
-                found.nodeId && (
-                  <a class="mono" href={nodeHref(found.nodeId, region)}>
-                    {shortId(found.nodeId)}
-                  </a>
-                ),
-              ],
+              ["Node", found.nodeId && <IdLink id={found.nodeId} href={nodeHref(found.nodeId, region)} />],
               ["Priority", found.priority],
               ["Created", <Ago timeMs={found.createTimeMs} />],
               ["Follows", other(found.previousEval)],

@@ -5,7 +5,8 @@ import { Copyable } from "../design/controls.tsx";
 import { Icon } from "../design/icon.tsx";
 import { Empty, Loading, Notice, Panel } from "../design/layout.tsx";
 import { type Line, Lines, printable } from "../design/lines.tsx";
-import { Ago, bytesText } from "../design/text.tsx";
+import { timeColumn } from "../design/table.tsx";
+import { bytesText } from "../design/text.tsx";
 import { FailureNotice, List, Loaded } from "../parts/loaded.tsx";
 import { commandLine } from "../state/action.ts";
 import { useApp, useParameter, useRegion } from "../state/app.ts";
@@ -100,16 +101,7 @@ function Folder({ allocation: { id }, path, revision }: Props) {
           value: ({ size }) => size,
           cell: ({ size, isDir }) => !isDir && bytesText(size),
         },
-        {
-          title: "Changed",
-          width: 12,
-          isRight: true,
-          cell: ({ modTimeMs }) => (
-            <span class="muted">
-              <Ago timeMs={modTimeMs} />
-            </span>
-          ),
-        },
+        timeColumn<AllocFileInfo>("Changed", ({ modTimeMs }) => modTimeMs),
       ]}
     />
   );

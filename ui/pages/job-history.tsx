@@ -2,7 +2,7 @@ import { Deployment, Job, JobDiff } from "#core/model";
 import { list, ref, struct } from "#core/schema";
 import { Empty, Panel, Tag } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import { Table } from "../design/table.tsx";
+import { Table, timeColumn } from "../design/table.tsx";
 import { Ago } from "../design/text.tsx";
 import { Actions } from "../parts/action.tsx";
 import { Diff } from "../parts/diff.tsx";
@@ -105,16 +105,7 @@ export function Deployments({ job }: { readonly job: Job }) {
                   },
                   { title: "Status", width: 14, cell: (row) => <Status word={rolloutStatus(row)} /> },
                   { title: "Reason", cell: ({ statusDescription }) => <span class="muted">{statusDescription}</span> },
-                  {
-                    title: "Began",
-                    width: 11,
-                    isRight: true,
-                    cell: ({ createTimeMs }) => (
-                      <span class="muted">
-                        <Ago timeMs={createTimeMs} />
-                      </span>
-                    ),
-                  },
+                  timeColumn<Deployment>("Began", ({ createTimeMs }) => createTimeMs),
                 ]}
               />
             </Panel>

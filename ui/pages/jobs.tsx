@@ -5,7 +5,8 @@ import { Bar } from "../design/figures.tsx";
 import { Icon } from "../design/icon.tsx";
 import { Empty, Page, Tag } from "../design/layout.tsx";
 import { Status, toneOf } from "../design/status.tsx";
-import { Ago, numberText, sentence } from "../design/text.tsx";
+import { timeColumn } from "../design/table.tsx";
+import { numberText, sentence } from "../design/text.tsx";
 import { List, RegionChoice } from "../parts/loaded.tsx";
 import { rolloutStatus } from "../parts/rollout.tsx";
 import { JobReason } from "../parts/why.tsx";
@@ -123,16 +124,7 @@ export function Jobs({
           width: 14,
           cell: ({ row }) => <Running groups={Object.values(row.jobSummary?.summary ?? {})} />,
         },
-        {
-          title: "Submitted",
-          width: 11,
-          isRight: true,
-          cell: ({ row }) => (
-            <span class="muted">
-              <Ago timeMs={row.submitTimeMs} />
-            </span>
-          ),
-        },
+        timeColumn<Row>("Submitted", ({ row }) => row.submitTimeMs),
       ]}
     />
   );

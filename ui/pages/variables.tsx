@@ -3,8 +3,7 @@ import { err, type Result } from "#core/base";
 import { Variable } from "#core/model";
 import { Checkbox, Copyable } from "../design/controls.tsx";
 import { Empty, Page, Panel, Tag } from "../design/layout.tsx";
-import { Table } from "../design/table.tsx";
-import { Ago } from "../design/text.tsx";
+import { Table, timeColumn } from "../design/table.tsx";
 import { Actions } from "../parts/action.tsx";
 import { List, Loaded, RegionChoice } from "../parts/loaded.tsx";
 import type { Action, ActionField, Call } from "../state/action.ts";
@@ -56,16 +55,7 @@ export function VariablesPage() {
             ),
           },
           { title: "Namespace", width: 24, value: (row) => row.namespace },
-          {
-            title: "Changed",
-            width: 12,
-            isRight: true,
-            cell: ({ modifyTimeMs }) => (
-              <span class="muted">
-                <Ago timeMs={modifyTimeMs} />
-              </span>
-            ),
-          },
+          timeColumn<Variable>("Changed", ({ modifyTimeMs }) => modifyTimeMs),
         ]}
       />
     </Page>

@@ -1,8 +1,7 @@
-import { shortId } from "#core/base";
 import { CSIPluginListStub, CSIVolListStub, HostVolumeStub } from "#core/model";
 import { Empty, Name, Page } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import { bytesText, counted } from "../design/text.tsx";
+import { bytesText, counted, IdLink } from "../design/text.tsx";
 import { List, RegionChoice } from "../parts/loaded.tsx";
 import { useApp, useRegion } from "../state/app.ts";
 import { nodeHref } from "../state/links.ts";
@@ -51,12 +50,7 @@ function HostVolumes() {
           title: "Node",
           width: 11,
           value: ({ nodeId }) => nodeId,
-          cell: ({ nodeId }) =>
-            nodeId && (
-              <a class="mono" href={nodeHref(nodeId, region)}>
-                {shortId(nodeId)}
-              </a>
-            ),
+          cell: ({ nodeId }) => nodeId && <IdLink id={nodeId} href={nodeHref(nodeId, region)} />,
         },
         {
           title: "Capacity",

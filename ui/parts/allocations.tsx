@@ -1,11 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import { shortId } from "#core/base";
 import { Allocation, type AllocListStub, failureText, hasEnded, isTaskPaused, lastTrouble } from "#core/model";
 import { Empty, Tag } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import type { Column } from "../design/table.tsx";
-import { Ago } from "../design/text.tsx";
+import { timeColumn } from "../design/table.tsx";
+import { IdLink } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { allocationHref, jobHref, nodeHref } from "../state/links.ts";
 import { useLive } from "../state/live.ts";
@@ -38,6 +37,12 @@ export function allocationReason(allocation: AllocationRow): string {
   return latest?.displayMessage || clientDescription || "Its node has not reported on it yet";
 }
 
+/** Puts the allocations that have not ended before the others, and newer ones before older ones. */
+export function activeFirst(allocations: readonly AllocationRow[]): AllocationRow[] {
+  const rank = ({ clientStatus }: AllocationRow): number => Number(hasEnded(clientStatus));
+  return allocations.toSorted((left, right) => rank(left) - rank(right) || right.createIndex - left.createIndex);
+}
+
 function Reason({ row }: { readonly row: AllocationRow }) {
   const reason = allocationReason(row);
   return reason === "" ? null : (
@@ -58,18 +63,6 @@ function reasonCell(row: AllocationRow): ComponentChildren {
   return lacksEvents ? <ReadReason row={row} /> : <Reason row={row} />;
 }
 
-const CHANGED: Column<AllocationRow> = {
-  title: "Changed",
-  width: 11,
-  isRight: true,
-  alwaysFits: true,
-  cell: ({ modifyTimeMs }) => (
-    <span class="muted">
-      <Ago timeMs={modifyTimeMs} />
-    </span>
-  ),
-};
-
 const NO_ALLOCATIONS = (
   <Empty
     icon="grid"
@@ -85,14 +78,9 @@ interface AllocationsProps {
   readonly tools?: ComponentChildren;
 }
 
-/** Lists allocations. Those that have not ended come first, and among them the newest. */
 export function Allocations({ live, of, tools }: AllocationsProps) {
   const region = useRegion();
-  const rank = ({ clientStatus }: AllocationRow): number => Number(hasEnded(clientStatus));
-  const rows = useMemo(
-    () => live.rows.toSorted((left, right) => rank(left) - rank(right) || right.createIndex - left.createIndex),
-    [live],
-  );
+  const rows = useMemo(() => activeFirst(live.rows), [live]);
   const nameOf = ({ name, jobId }: AllocationRow): string => (of === "job" ? name.slice(jobId.length + 1) : name);
   return (
     <List
@@ -108,11 +96,7 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
           width: 11,
           alwaysFits: true,
           value: ({ id }) => id,
-          cell: ({ id }) => (
-            <a class="mono" href={allocationHref(id, region)}>
-              {shortId(id)}
-            </a>
-          ),
+          cell: ({ id }) => <IdLink id={id} href={allocationHref(id, region)} />,
         },
         {
           title: "Name",
@@ -146,7 +130,7 @@ export function Allocations({ live, of, tools }: AllocationsProps) {
           value: ({ nodeName }) => nodeName,
           cell: (row) => <a href={nodeHref(row.nodeId, region)}>{row.nodeName}</a>,
         },
-        CHANGED,
+        timeColumn<AllocationRow>("Changed", ({ modifyTimeMs }) => modifyTimeMs),
       ]}
     />
   );

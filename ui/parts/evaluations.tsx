@@ -1,8 +1,8 @@
-import { shortId } from "#core/base";
 import type { AllocMetric, Evaluation } from "#core/model";
 import { Empty } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import { Ago, counted } from "../design/text.tsx";
+import { timeColumn } from "../design/table.tsx";
+import { counted, IdLink } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { evaluationHref, jobHref } from "../state/links.ts";
 import type { Live } from "../state/store.ts";
@@ -49,11 +49,7 @@ export function Evaluations({ live }: { readonly live: Live<Evaluation> }) {
           title: "ID",
           width: 11,
           value: ({ id }) => id,
-          cell: ({ id }) => (
-            <a class="mono" href={evaluationHref(id, region)}>
-              {shortId(id)}
-            </a>
-          ),
+          cell: ({ id }) => <IdLink id={id} href={evaluationHref(id, region)} />,
         },
         {
           title: "Job",
@@ -76,16 +72,7 @@ export function Evaluations({ live }: { readonly live: Live<Evaluation> }) {
             </span>
           ),
         },
-        {
-          title: "Created",
-          width: 11,
-          isRight: true,
-          cell: ({ createTimeMs }) => (
-            <span class="muted">
-              <Ago timeMs={createTimeMs} />
-            </span>
-          ),
-        },
+        timeColumn<Evaluation>("Created", ({ createTimeMs }) => createTimeMs),
       ]}
     />
   );

@@ -6,7 +6,7 @@ import { Empty, Loading, Notice, Panel } from "../design/layout.tsx";
 import { type Line, Lines } from "../design/lines.tsx";
 import { counted, numberText } from "../design/text.tsx";
 import { useApp, useParameter, useRegion } from "../state/app.ts";
-import type { AllocationRow } from "./allocations.tsx";
+import { activeFirst, type AllocationRow } from "./allocations.tsx";
 import { KEPT_LINES_MAX, LogFollower } from "./log-follower.ts";
 
 /** The logs of more allocations than this are left to `drover job logs`. */
@@ -93,11 +93,7 @@ function useHeld(lines: readonly Line[] | undefined, isReading: boolean): readon
 }
 
 function logsOf(allocations: readonly AllocationRow[]): TaskLog[] {
-  const rank = ({ clientStatus }: AllocationRow): number => Number(hasEnded(clientStatus));
-  const chosen = allocations.toSorted(
-    (left, right) => rank(left) - rank(right) || right.createIndex - left.createIndex,
-  );
-  return chosen
+  return activeFirst(allocations)
     .slice(0, ALLOCATIONS_MAX)
     .flatMap(({ id: allocId, name: allocName, nodeId, taskStates, clientStatus }) =>
       Object.keys(clientStatus === "lost" ? {} : (taskStates ?? {})).flatMap((task) =>

@@ -1,8 +1,7 @@
-import { shortId } from "#core/base";
 import type { ServiceRegistration } from "#core/model";
 import { Empty } from "../design/layout.tsx";
 import { Status } from "../design/status.tsx";
-import { addressText } from "../design/text.tsx";
+import { addressText, IdLink } from "../design/text.tsx";
 import { useRegion } from "../state/app.ts";
 import { allocationHref } from "../state/links.ts";
 import type { Live } from "../state/store.ts";
@@ -36,11 +35,7 @@ export function ServiceInstances({ live }: { readonly live: Live<ServiceRegistra
           title: "Allocation",
           width: 11,
           value: ({ allocId }) => allocId,
-          cell: ({ allocId }) => (
-            <a class="mono" href={allocationHref(allocId, region)}>
-              {shortId(allocId)}
-            </a>
-          ),
+          cell: ({ allocId }) => <IdLink id={allocId} href={allocationHref(allocId, region)} />,
         },
       ]}
     />
