@@ -185,13 +185,13 @@ function Tasks({ allocation }: Props) {
 }
 
 /** Only the node knows the results of checks, so they are also read at an interval until the allocation ends. */
-function Checks({ allocation: { id, job, taskGroup, clientStatus, modifyIndex } }: Props) {
+function Checks({ allocation: { id, job, taskGroup, modifyIndex } }: Props) {
   const group = job?.taskGroups?.find(({ name }) => name === taskGroup);
   const services = [...(group?.services ?? []), ...(group?.tasks ?? []).flatMap((task) => task.services ?? [])];
   const isSkipped = !services.some(({ provider, checks }) => provider === "nomad" && checks?.length);
   const { rows } = useLive("allocation.checks", CheckResult, {
     params: { id },
-    mode: hasEnded(clientStatus) ? "once" : "periodic",
+    mode: "periodic",
     revision: modifyIndex,
     isMap: true,
     isSkipped,

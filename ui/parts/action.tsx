@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Failure } from "#core/base";
-import { Checkbox, Copyable, Dialog, Field, Select } from "../design/controls.tsx";
+import { Checkbox, Copyable, Dialog, Field } from "../design/controls.tsx";
 import { Prose } from "../design/text.tsx";
 import { type Action, type ActionField, type Call, commandLine, type Values } from "../state/action.ts";
 import { type App, useApp } from "../state/app.ts";
@@ -96,16 +96,10 @@ function Input({
   readonly value: string;
   readonly change: (value: string) => void;
 }) {
-  const { type, label, options = [], help, isOptional } = field;
+  const { type, label, help, isOptional } = field;
   if (type === "checkbox")
     return <Checkbox label={label} value={value !== ""} change={(isOn) => change(isOn ? "true" : "")} />;
-  if (type !== "select") return <Field {...{ type, label, value, change, help, isOptional }} />;
-  return (
-    <div class="field">
-      <span aria-hidden="true">{label}</span>
-      <Select label={label} value={value} change={change} options={options.map((each) => [each, each])} />
-    </div>
-  );
+  return <Field {...{ type, label, value, change, help, isOptional }} />;
 }
 
 /** Carries an action out. Resolves with the reason if it fails while its dialog is still open. */

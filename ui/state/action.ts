@@ -7,9 +7,8 @@ export type Values = (name: string) => string;
 export interface ActionField {
   readonly name: string;
   readonly label: string;
-  readonly type: "text" | "number" | "checkbox" | "lines" | "select";
+  readonly type: "text" | "number" | "checkbox" | "lines";
   readonly initial?: string;
-  readonly options?: readonly string[];
   readonly isOptional?: boolean;
   readonly help?: string;
 }
