@@ -66,9 +66,7 @@ export function ServersPage() {
   return (
     <Page
       title="Servers"
-      summary={
-        tolerances.length > 0 && `Each region keeps working if at most this many fail: ${tolerances.join(", ")}.`
-      }
+      summary={tolerances.length > 0 && `Failures that each region can tolerate: ${tolerances.join(", ")}.`}
     >
       <List
         label="All servers"

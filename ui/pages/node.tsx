@@ -104,7 +104,7 @@ function Summary({ node, allocations }: { readonly node: Node; readonly allocati
             {nodeReason(state)}{" "}
             {deadlineMs > 0 && (
               <>
-                The rest is stopped <Ago timeMs={deadlineMs} />.
+                Any that remain will be stopped <Ago timeMs={deadlineMs} />.
               </>
             )}
           </p>
@@ -236,7 +236,7 @@ function drain({ id, name }: Node, running: number, region: string): Action {
       { name: "system", label: "Leave system jobs on the node", type: "checkbox" },
     ],
     effect: () =>
-      `The node accepts no new allocations, and the ${counted(running, "allocation")} on it move to other nodes as the \`migrate\` blocks of their jobs allow.`,
+      `The node has ${counted(running, "allocation")}. It stops accepting new ones, and any that remain move to other nodes as the \`migrate\` blocks of their jobs allow.`,
     command: (values) => [
       "node drain",
       ["-enable", `-deadline=${values("deadline")}`, values("system") && "-ignore-system"],
@@ -245,7 +245,7 @@ function drain({ id, name }: Node, running: number, region: string): Action {
     async run(values, call) {
       const Deadline = parseDuration(values("deadline"));
       if (typeof Deadline === "string" || Deadline <= 0)
-        return err("invalid", "The deadline is not a duration.", { hint: "Write it like 30m or 1h." });
+        return err("invalid", "The deadline is not a duration.", { hint: "Enter a duration such as 30m or 1h." });
       return call({
         params: { id },
         body: { NodeID: id, DrainSpec: { Deadline, IgnoreSystemJobs: values("system") !== "" } },

@@ -207,7 +207,7 @@ function create(region: string, show: (secret: string) => void): Action {
         label: "Lifetime",
         type: "text",
         isOptional: true,
-        help: "Write it like 8h. Without it, the token never expires.",
+        help: "Enter a duration such as 8h. Without one, the token never expires.",
       },
       { name: "global", label: "Valid in all regions", type: "checkbox" },
     ],

@@ -70,7 +70,7 @@ export function ActionDialog({ action }: { readonly action: Action }) {
           <Prose text={action.effect(values)} />
         </p>
         <div class="stack tight">
-          <span class="muted small">The same on the command line</span>
+          <span class="muted small">Equivalent command</span>
           <Copyable label="the command" text={commandLine(action.command(values), action, app.homeRegion)} />
         </div>
         <FailureNotice failure={failure} />

@@ -84,7 +84,7 @@ export function Palette({ close }: { readonly close: () => void }) {
             </li>
           ))}
         </ul>
-        <div role="status">{choices.length === 0 && <p class="padded muted">Nothing has been found.</p>}</div>
+        <div role="status">{choices.length === 0 && <p class="padded muted">Nothing matches your search.</p>}</div>
       </div>
     </Dialog>
   );

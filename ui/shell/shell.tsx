@@ -154,7 +154,7 @@ function Guarded({ children }: { readonly children: ComponentChildren }) {
       <Empty
         tone="bad"
         title="This page cannot be shown."
-        advice="That is a mistake in Drover. The console of your browser has the details for a report."
+        advice="This is a bug in Drover. Your browser's console has the details for a bug report."
       />
     </Page>
   );

@@ -61,7 +61,7 @@ export class Session {
       const answer = await fetch(path, { headers: { "X-Nomad-Token": this.secret.peek() } });
       return answer.ok ? ok(await answer.blob()) : err("unavailable", await answer.text());
     } catch {
-      return err("unavailable", "The download broke off.", { hint: "Try it again." });
+      return err("unavailable", "The download was interrupted.", { hint: "Try again." });
     }
   }
 
