@@ -40,6 +40,16 @@ describe.skipIf(!component("chromium"))("a session of the web UI", () => {
     await page.getByText("This is the secret of the new token.").waitFor({ state: "detached" });
   });
 
+  test("unlocks an editor that appeared before the user was known", async () => {
+    const page = await open("/ui/jobs/run", "");
+    await shows(page, '"example"');
+    const other = await visitor.open("/ui/settings/tokens");
+    await other.getByLabel("Secret ID").fill(server.secret);
+    await other.keyboard.press("Enter");
+    await page.getByRole("button", { name: "Plan" }).waitFor();
+    expect(await page.getByRole("textbox", { name: "Job file" }).getAttribute("aria-readonly")).toBeNull();
+  });
+
   test("can be ended although its token no longer works", async () => {
     const page = await open("/ui/settings/tokens", "deleted");
     await shows(page, "Your token no longer works.");

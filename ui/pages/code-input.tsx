@@ -1,7 +1,7 @@
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching, HighlightStyle, StreamLanguage, syntaxHighlighting } from "@codemirror/language";
 import { setDiagnostics } from "@codemirror/lint";
-import { EditorState } from "@codemirror/state";
+import { Compartment, EditorState } from "@codemirror/state";
 import { EditorView, highlightActiveLine, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
@@ -50,6 +50,8 @@ const theme = EditorView.theme({
   ".cm-tooltip": { borderColor: "var(--line-strong)", backgroundColor: "var(--surface)" },
 });
 
+const permission = new Compartment();
+
 interface CodeInputProps {
   readonly initial: string;
   readonly isReadOnly: boolean;
@@ -71,7 +73,7 @@ export function CodeInput({ initial, isReadOnly, diagnostics, cursor, change }: 
         bracketMatching(),
         keymap.of([...defaultKeymap, ...historyKeymap]),
       ],
-      [language, syntaxHighlighting(colours), theme, EditorView.lineWrapping, EditorState.readOnly.of(isReadOnly)],
+      [language, syntaxHighlighting(colours), theme, EditorView.lineWrapping, permission.of([])],
       EditorView.cspNonce.of(metaOf("style-nonce")),
       EditorView.contentAttributes.of({ "aria-label": "Job file", tabindex: "0" }),
       EditorView.updateListener.of(({ docChanged, state }) => docChanged && change(state.doc.toString())),
@@ -79,6 +81,10 @@ export function CodeInput({ initial, isReadOnly, diagnostics, cursor, change }: 
     view.current = new EditorView({ doc: initial, extensions, parent: frame.current as HTMLElement });
     return () => view.current?.destroy();
   }, []);
+  // The editor may appear before the agent has said what the user may do.
+  useLayoutEffect(() => {
+    view.current?.dispatch({ effects: permission.reconfigure(EditorState.readOnly.of(isReadOnly)) });
+  }, [isReadOnly]);
   const within = (offset: number): number => Math.min(offset, view.current?.state.doc.length ?? 0);
   useEffect(() => {
     const marks = diagnostics.flatMap(({ range, severity, summary, detail }) =>
