@@ -24,7 +24,9 @@ export function scaleGroup({ id, namespace }: Job, { name, count, scaling }: Tas
     namespace,
     fields: [{ name: "count", label: "Count", type: "number", initial: String(count), help }],
     effect: (values) => {
-      const change = Number(values("count")) - count;
+      const wanted = Number(values("count") || NaN);
+      if (!Number.isInteger(wanted) || wanted < 0) return "The count must be a whole number, 0 or more.";
+      const change = wanted - count;
       if (change === 0) return "The count stays the same.";
       return `This ${change > 0 ? "starts" : "stops"} ${counted(Math.abs(change), "allocation")}, and creates a new version of the job.`;
     },
