@@ -40,6 +40,7 @@ function Unavailable({ failure: { code, message, hint = "" } }: { readonly failu
   const { kind } = useApp().session.identity.value;
   if (code !== "denied")
     return <Empty tone="bad" title={sentence(message)} advice={`${sentence(hint)} This page keeps trying.`} />;
+  if (kind === "unchecked") return <Empty tone="bad" title={sentence(message)} advice={sentence(hint)} />;
   if (kind === "token") return <Empty icon="lock" title="Your token does not allow this." advice={sentence(hint)} />;
   return (
     <Empty icon="lock" title="Sign in to see this." advice="This region has access control.">
