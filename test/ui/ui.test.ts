@@ -97,6 +97,7 @@ describe.skipIf(!component("chromium"))("the web UI", { timeout: 900_000 }, () =
       ["tokens", "tokens", "deploy-bot"],
       ["settings/tokens", "", "everything"],
       ["jobs/missing@default", "", "has no such job"],
+      [`allocations/${ID.slice(0, 8)}`, "", "does not contain a full ID"],
       ["nowhere", "", "no page at this address"],
     ];
     const page = await open("/");

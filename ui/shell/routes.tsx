@@ -19,6 +19,8 @@ import { VolumesPage } from "../pages/volumes.tsx";
 import { Lazy, RegionChoice } from "../parts/loaded.tsx";
 import { type JobName, pageHref } from "../state/links.ts";
 
+const ID_LENGTH = 36;
+
 /** A page of the navigation. It is offered only to callers who may use the endpoint `needs`. */
 export interface Section {
   readonly path: string;
@@ -83,6 +85,7 @@ export function routeOf({ pathname, searchParams }: URL): Route {
     const name = last ? rest.slice(0, -1) : rest;
     return route(<JobPage name={nameOf(name, searchParams)} tab={last ?? ""} />, name);
   }
+  if (["allocations", "clients"].includes(section) && id.length !== ID_LENGTH) return route(<IncompleteIdPage />);
   if (section === "allocations")
     return route(<AllocationPage id={id} tab={["logs", "files", "fs", "terminal"].includes(tab) ? tab : ""} />, [id]);
   if (section === "clients") return route(<NodePage id={id} />);
@@ -116,15 +119,23 @@ function RunPage() {
   );
 }
 
-function NotFoundPage() {
+function IncompleteIdPage() {
+  return (
+    <NotFoundPage
+      title="This address does not contain a full ID."
+      advice="Press `Ctrl K` to search by name, or by the first characters of an ID."
+    />
+  );
+}
+
+function NotFoundPage({
+  title = "The UI has no page at this address.",
+  advice = "Press `Ctrl K` to search for a job, a node or a page.",
+}) {
   return (
     <Page title="Not found">
       <Panel>
-        <Empty
-          icon="search"
-          title="The UI has no page at this address."
-          advice="Press `Ctrl K` to search for a job, a node or a page."
-        />
+        <Empty icon="search" title={title} advice={advice} />
       </Panel>
     </Page>
   );
