@@ -49,17 +49,14 @@ export class Findings {
     return lines.sort().join("");
   }
 
-  #faultOf(
-    { endpoint, method, url, mayWait }: FuzzedRequest,
-    answer: WireAnswer,
-    checksSchema: boolean,
-  ): string | undefined {
+  #faultOf({ method, url, mayWait }: FuzzedRequest, answer: WireAnswer, checksSchema: boolean): string | undefined {
     const { status, head, body } = answer;
     if (status === 0) return mayWait ? undefined : "there was no answer";
     if (status >= 500) {
       const code = /x-drover-error: (\w+)/i.exec(head)?.[1] ?? "";
-      const isRefusal =
-        status === NOT_IMPLEMENTED || REFUSALS.has(code) || (endpoint === "operator.restore" && code === "corrupt");
+      // With a hostile method, a request for a snapshot becomes a restore.
+      const isRestore = url.startsWith("/v1/operator/snapshot") && method !== "GET";
+      const isRefusal = status === NOT_IMPLEMENTED || REFUSALS.has(code) || (isRestore && code === "corrupt");
       return isRefusal ? undefined : `${status} ${code} ${textOf(answer)}`;
     }
     if (!checksSchema || !body || status >= 300) return undefined;
