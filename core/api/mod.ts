@@ -28,7 +28,7 @@ export type { Endpoint } from "./endpoint.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
 export { CSI_SECRETS_HEADER } from "./csi-endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";
-export { type PathParams, type Route, routeOf } from "./router.ts";
+export { decodePath, type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";

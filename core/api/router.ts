@@ -37,10 +37,11 @@ const patternsBySection = bySection(compile());
  */
 export function routeOf(method: string, path: string): Route {
   const route = match(method, path);
-  return route.kind === "unknown" && path.includes("%") ? match(method, decoded(path)) : route;
+  return route.kind === "unknown" && path.includes("%") ? match(method, decodePath(path)) : route;
 }
 
-function decoded(path: string): string {
+/** Decodes the escapes of a path, or of a part of it. A path with invalid escapes stays as it is. */
+export function decodePath(path: string): string {
   try {
     return decodeURIComponent(path);
   } catch {
@@ -56,7 +57,7 @@ function match(method: string, path: string): Route {
     const name = pattern.byMethod.get(method);
     if (name === undefined) return { kind: "wrong-method" };
     const params = Object.fromEntries(
-      pattern.names.map((param, index) => [param, decoded(found[index + 1] as string)]),
+      pattern.names.map((param, index) => [param, decodePath(found[index + 1] as string)]),
     );
     return { kind: "endpoint", name, params };
   }

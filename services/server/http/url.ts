@@ -1,3 +1,5 @@
+import { decodePath } from "#core/api";
+
 export interface SplitUrl {
   /** The decoded path; a path with invalid escapes stays as it is. */
   readonly path: string;
@@ -8,15 +10,7 @@ export interface SplitUrl {
 export function splitUrl(url: string): SplitUrl {
   const at = url.indexOf("?");
   const rawPath = at === -1 ? url : url.slice(0, at);
-  return { path: decode(rawPath), rawPath, search: at === -1 ? "" : url.slice(at) };
-}
-
-function decode(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path;
-  }
+  return { path: decodePath(rawPath), rawPath, search: at === -1 ? "" : url.slice(at) };
 }
 
 const lastParsed = { search: "", parameters: new URLSearchParams() };
