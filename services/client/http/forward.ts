@@ -7,22 +7,14 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { forwardedHeaders, Pipelining, refusingTinyPieces, upgradingOnlyWebSockets } from "#core/api";
-
-const HEADER_TIMEOUT_MS = 5_000;
-const REQUEST_TIMEOUT_MS = 60_000;
-const KEEP_ALIVE_MS = 72_000;
+import { forwardedHeaders, httpTimeouts, Pipelining, refusingTinyPieces, upgradingOnlyWebSockets } from "#core/api";
 
 export function createProxyServer(answer: (request: IncomingMessage, response: ServerResponse) => void): Server {
   const pipelining = new Pipelining();
   return createServer(
     {
       IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
-      headersTimeout: HEADER_TIMEOUT_MS,
-      // Node checks its timeouts only at this interval, which is 30 s by default.
-      connectionsCheckingInterval: HEADER_TIMEOUT_MS,
-      requestTimeout: REQUEST_TIMEOUT_MS,
-      keepAliveTimeout: KEEP_ALIVE_MS,
+      ...httpTimeouts,
     },
     (request, response) => pipelining.inTurn(request.socket, response, () => answer(request, response)),
   );

@@ -12,6 +12,7 @@ import {
   CSI_SECRETS_HEADER,
   type EndpointName,
   endpoints,
+  httpTimeouts,
   isDiagnosis,
   offersCors,
   type PathParams,
@@ -47,9 +48,6 @@ import { SlowUploads } from "./slow-uploads.ts";
 import { parametersOf, type SplitUrl, splitUrl } from "./url.ts";
 import { WebSockets } from "./websockets.ts";
 
-const HEADER_TIMEOUT_MS = 5000;
-const REQUEST_TIMEOUT_MS = 60_000;
-const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 16_384;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
@@ -132,11 +130,7 @@ export class HttpServer {
   #build(): Server {
     const server = createServer({
       IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
-      headersTimeout: HEADER_TIMEOUT_MS,
-      // Node checks its timeouts only at this interval, which is 30 s by default.
-      connectionsCheckingInterval: HEADER_TIMEOUT_MS,
-      requestTimeout: REQUEST_TIMEOUT_MS,
-      keepAliveTimeout: KEEP_ALIVE_MS,
+      ...httpTimeouts,
     });
     // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
     server.maxHeadersCount = 0;
