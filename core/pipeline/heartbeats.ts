@@ -1,25 +1,30 @@
 import { Heap } from "#core/base";
 
+/** The time at which `expire` next looks at a node, and the node's deadline, which is never earlier. */
 interface Deadline {
   readonly nodeId: string;
-  readonly atMs: number;
+  checkAtMs: number;
+  atMs: number;
 }
 
 /**
- * The time by which each node must send its next heartbeat. A renewed deadline leaves its old entry in the heap, where
- * `expire` skips it.
+ * The time by which each node must send its next heartbeat. A later deadline keeps its place in the heap until `expire`
+ * reaches it, so most heartbeats only change a number. An earlier one leaves its old entry there, which `expire` skips.
  */
 export class Heartbeats {
-  readonly #deadlines = new Map<string, number>();
-  readonly #heap = new Heap<Deadline>((left, right) => left.atMs < right.atMs);
+  readonly #deadlines = new Map<string, Deadline>();
+  readonly #heap = new Heap<Deadline>((left, right) => left.checkAtMs < right.checkAtMs);
 
   get size(): number {
     return this.#deadlines.size;
   }
 
   renew(nodeId: string, deadlineMs: number): void {
-    this.#deadlines.set(nodeId, deadlineMs);
-    this.#heap.push({ nodeId, atMs: deadlineMs });
+    const known = this.#deadlines.get(nodeId);
+    if (known && known.checkAtMs <= deadlineMs) return void (known.atMs = deadlineMs);
+    const deadline = { nodeId, checkAtMs: deadlineMs, atMs: deadlineMs };
+    this.#deadlines.set(nodeId, deadline);
+    this.#heap.push(deadline);
   }
 
   has(nodeId: string): boolean {
@@ -32,15 +37,20 @@ export class Heartbeats {
 
   /** Extends every deadline, to make up for a time in which this process could not receive heartbeats. */
   postpone(byMs: number): void {
-    for (const [nodeId, atMs] of this.#deadlines) this.renew(nodeId, atMs + byMs);
+    for (const deadline of this.#deadlines.values()) deadline.atMs += byMs;
   }
 
   /** Removes and returns up to `countMax` nodes that did not send a heartbeat in time. */
   expire(nowMs: number, countMax = Infinity): string[] {
     const expired: string[] = [];
-    for (let next = this.#heap.peek(); next !== undefined && next.atMs <= nowMs; next = this.#heap.peek()) {
+    for (let next = this.#heap.peek(); next !== undefined && next.checkAtMs <= nowMs; next = this.#heap.peek()) {
       this.#heap.pop();
-      if (this.#deadlines.get(next.nodeId) !== next.atMs) continue;
+      if (this.#deadlines.get(next.nodeId) !== next) continue;
+      if (next.atMs > next.checkAtMs) {
+        next.checkAtMs = next.atMs;
+        this.#heap.push(next);
+        continue;
+      }
       this.#deadlines.delete(next.nodeId);
       if (expired.push(next.nodeId) === countMax) break;
     }

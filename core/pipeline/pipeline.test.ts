@@ -144,6 +144,16 @@ test("a heartbeat deadline expires once, and a renewal replaces it", () => {
   expect(wheel.expire(999)).toEqual([]);
 });
 
+test("a renewal can also bring a heartbeat deadline forward", () => {
+  const wheel = new Heartbeats();
+  wheel.renew("a", 300);
+  wheel.renew("a", 100);
+  expect(wheel.expire(150)).toEqual(["a"]);
+  wheel.renew("a", 500);
+  expect(wheel.expire(450)).toEqual([]);
+  expect(wheel.expire(500)).toEqual(["a"]);
+});
+
 test("heartbeat deadlines can be postponed by the time for which the server could not receive heartbeats", () => {
   const wheel = new Heartbeats();
   wheel.renew("a", 100);
