@@ -38,6 +38,7 @@ export async function openRpc(
   const tunnel = new HttpTunnel(connected);
   const gate = new NodeGate(route, {
     nodeStream: (stream) => streams.accept(stream),
+    heartbeats: (stream) => streams.acceptHeartbeats(stream),
     nodeCall: (stream) => streams.acceptCall(stream),
     disk: (stream) => void answerDiskCall(stream, disks, timers),
   });

@@ -33,6 +33,7 @@ export {
 } from "./node-requests.ts";
 export {
   AllocationPush,
+  HeartbeatBundle,
   type IdentityRequest,
   NODE_STREAM_VERSION,
   NodeCredentials,

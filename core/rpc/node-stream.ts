@@ -172,3 +172,14 @@ const nodeDownFields = {
 /** A message from a server to a node. It answers a call, pushes allocations, or asks the node to open a call. */
 export interface NodeDown extends InferFields<typeof nodeDownFields> {}
 export const NodeDown: Struct<NodeDown, DraftFields<typeof nodeDownFields>> = struct("RpcNodeDown", nodeDownFields);
+
+const heartbeatBundleFields = { messages: list(1, bytes) };
+/**
+ * Carries the heartbeats of many nodes from a follower to the leader, each an encoded `NodeUp`. The reply has an encoded
+ * `NodeDown` in the position of each. An empty one asks the follower to send that heartbeat on the node's own stream.
+ */
+export interface HeartbeatBundle extends InferFields<typeof heartbeatBundleFields> {}
+export const HeartbeatBundle: Struct<HeartbeatBundle, DraftFields<typeof heartbeatBundleFields>> = struct(
+  "RpcHeartbeatBundle",
+  heartbeatBundleFields,
+);

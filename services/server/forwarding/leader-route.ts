@@ -1,5 +1,6 @@
 import type { Duplex } from "node:stream";
 import { type Clock, err, noLeader, ok, type Result, type Timers } from "#core/base";
+import { HeartbeatBundles } from "./heartbeat-bundles.ts";
 import { RelayBatches } from "./relay-batches.ts";
 import type { RelayKind } from "./relays.ts";
 import { Turns } from "./turns.ts";
@@ -31,6 +32,7 @@ type Destination = Duplex | "here";
 /** Finds the leader for a request, and holds the request while there is none. */
 export class LeaderRoute {
   readonly batches: RelayBatches;
+  readonly heartbeats: HeartbeatBundles;
   readonly #ports: LeaderRoutePorts;
   /**
    * Spreads work over several turns of the event loop. A change of leader closes the streams of all nodes, and closing
@@ -45,6 +47,10 @@ export class LeaderRoute {
   constructor(ports: LeaderRoutePorts) {
     this.#ports = ports;
     this.batches = new RelayBatches(ports.timers);
+    this.heartbeats = new HeartbeatBundles({
+      open: () => this.#openHeartbeats(),
+      timers: ports.timers,
+    });
     this.#turns = new Turns((run) => ports.timers.after(0, run));
   }
 
@@ -116,6 +122,11 @@ export class LeaderRoute {
         else if (reached.ok && reached.value !== "here") reached.value.destroy();
       });
     });
+  }
+
+  async #openHeartbeats(): Promise<Duplex | undefined> {
+    const reached = await this.#attempt("heartbeats", "", HOLD_MAX_MS);
+    return reached?.ok && reached.value !== "here" ? reached.value : undefined;
   }
 
   async #destination(kind: RelayKind, callerAddress: string): Promise<Result<Destination>> {

@@ -3,13 +3,17 @@ import type { ByteStream } from "#server/rpc";
 import type { LeaderRoute } from "./leader-route.ts";
 import type { RelayKind } from "./relays.ts";
 
+/** With fewer nodes, most bundles would contain a single heartbeat. */
+const BUNDLED_NODES_MIN = 100;
+
 type NodeMethod = Exclude<RelayKind, "http">;
 type Handlers = Readonly<Record<NodeMethod, (stream: ByteStream) => void>>;
 
-/** Lets only the leader serve the streams of nodes. A follower copies their messages without decoding them. */
+/** Lets only the leader serve the streams of nodes. A follower passes their messages on unchanged. */
 export class NodeGate {
   readonly #route: LeaderRoute;
   readonly #handlers: Handlers;
+  #relayedNodes = 0;
 
   constructor(route: LeaderRoute, handlers: Handlers) {
     this.#route = route;
@@ -34,19 +38,32 @@ export class NodeGate {
     stream.on("error", () => undefined);
     const reached = await this.#route.reach(method, stream.remoteAddress, () => !stream.destroyed);
     if (!reached.ok) stream.refuse(reached.failure.message);
-    else if (reached.value !== "here") this.#relay(method, stream, reached.value);
+    else if (reached.value !== "here") this.#splice(method, stream, reached.value);
     else if (!stream.destroyed) this.serve(method, stream);
   }
 
-  #relay(method: NodeMethod, node: ByteStream, leader: Duplex): void {
-    if (method === "nodeStream") node.on("data", () => this.#route.batches.beforeWrite(leader));
-    splice(node, leader);
+  #splice(method: NodeMethod, node: ByteStream, leader: Duplex): void {
+    if (node.destroyed) return void leader.destroy();
+    node.once("close", () => leader.destroy());
+    leader.once("close", () => node.refuse("its connection to the leader has ended"));
+    leader.pipe(node);
+    if (method === "nodeStream") this.#pipeInBatches(node, leader);
+    else node.pipe(leader);
   }
-}
 
-function splice(node: ByteStream, leader: Duplex): void {
-  if (node.destroyed) return void leader.destroy();
-  node.once("close", () => leader.destroy());
-  leader.once("close", () => node.refuse("its connection to the leader has ended"));
-  node.pipe(leader).pipe(node);
+  #pipeInBatches(stream: ByteStream, leader: Duplex): void {
+    const { batches, heartbeats } = this.#route;
+    const relay = (message: Buffer): void => {
+      if (!leader.writable) return;
+      batches.beforeWrite(leader);
+      if (!leader.write(message)) stream.pause();
+    };
+    const node = { stream, relay };
+    this.#relayedNodes++;
+    leader.on("drain", () => stream.resume());
+    stream.once("end", () => leader.end()).once("close", () => this.#relayedNodes--);
+    stream.on("data", (message: Buffer) => {
+      if (this.#relayedNodes < BUNDLED_NODES_MIN || !heartbeats.add(node, message)) relay(message);
+    });
+  }
 }

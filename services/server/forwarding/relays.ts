@@ -3,10 +3,10 @@ import { err, ok, type Result } from "#core/base";
 import type { Peers } from "#server/peers";
 import type { ByteStream } from "#server/rpc";
 
-const relayKinds = ["nodeStream", "nodeCall", "disk", "http"] as const;
+const relayKinds = ["nodeStream", "heartbeats", "nodeCall", "disk", "http"] as const;
 /**
- * The RPC method that a relay carries. Each kind has its own connections, so that streamed task logs never delay a
- * heartbeat.
+ * A relay carries one RPC method, or bundles of heartbeats. Each kind has its own connections, so that streamed task
+ * logs never delay a heartbeat.
  */
 export type RelayKind = (typeof relayKinds)[number];
 

@@ -100,6 +100,12 @@ export class Nodes {
     return ok({ heartbeatTtlMs: this.#ports.heard(nodeId) });
   }
 
+  /** Records the heartbeat of a ready node, and returns its time until the next one. Other nodes need `heartbeat`. */
+  renew(nodeId: string, secretId: string): number | undefined {
+    const node = this.#recognize(nodeId, secretId);
+    return node?.ok && node.value.status === "ready" ? this.#ports.heard(nodeId) : undefined;
+  }
+
   /** Resolves when the reports are written. A node that missed heartbeats must report even if it has no changes. */
   async report(nodeId: string, secretId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
     const node = this.#recognize(nodeId, secretId) ?? (await this.identify(nodeId, secretId));

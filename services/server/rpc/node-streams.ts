@@ -1,5 +1,6 @@
 import { err, ok, type Random, type Result, type Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
+import { answerBundles } from "./bundled-heartbeats.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
@@ -23,6 +24,11 @@ export class NodeStreams {
   /** Accepts a new stream from a node. */
   accept(stream: ByteStream): void {
     new NodeStream(stream, this.#options, (nodeId, node) => this.#proven(nodeId, node)).start();
+  }
+
+  /** Accepts the stream on which a follower sends the heartbeats of its nodes. */
+  acceptHeartbeats(stream: ByteStream): void {
+    answerBundles(stream, this.#options);
   }
 
   /** Accepts a call with which a node answers a request. */

@@ -24,6 +24,15 @@ export class MeasuredNodes extends Nodes {
     return this.#measured("nomad.nomad.client.update_status", () => super.heartbeat(...given));
   }
 
+  override renew(nodeId: string, secretId: string): number | undefined {
+    const startMs = this.#telemetry.clock.monotonicMs();
+    const ttlMs = super.renew(nodeId, secretId);
+    if (ttlMs === undefined) return undefined;
+    this.#countRequest();
+    this.#telemetry.metrics.recordSince("nomad.nomad.client.update_status", startMs);
+    return ttlMs;
+  }
+
   override report(...given: Parameters<Nodes["report"]>): ReturnType<Nodes["report"]> {
     return this.#measured("nomad.nomad.client.update_alloc", () => super.report(...given));
   }
@@ -38,9 +47,13 @@ export class MeasuredNodes extends Nodes {
   }
 
   #measured<T>(name: MetricName<"summary">, work: () => Promise<T>): Promise<T> {
+    this.#countRequest();
+    return timed(this.#telemetry, name, work);
+  }
+
+  #countRequest(): void {
     this.#telemetry.metrics.count("nomad.nomad.rpc.request");
     this.#telemetry.metrics.count("nomad.nomad.rpc.node.write");
-    return timed(this.#telemetry, name, work);
   }
 }
 

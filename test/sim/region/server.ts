@@ -241,6 +241,7 @@ export class ServerProcess {
     });
     const gate = new NodeGate(this.scheduling.route, {
       nodeStream: (stream) => streams.accept(stream),
+      heartbeats: (stream) => streams.acceptHeartbeats(stream),
       nodeCall: (stream) => streams.acceptCall(stream),
       disk: (stream) => stream.refuse("simulated nodes have no disks"),
     });
