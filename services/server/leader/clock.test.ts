@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ReschedulePolicy, UpdateStrategy } from "#core/model";
+import { DisconnectStrategy, ReschedulePolicy, UpdateStrategy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
 import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
@@ -8,7 +8,7 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
 /** A region with one node and a job whose instance is neither healthy nor unhealthy yet. */
-async function region(clockAheadMs = 2 * DAY_MS): Promise<ManualLeader> {
+async function region(clockAheadMs = 2 * DAY_MS, disconnect: DisconnectStrategy | null = null): Promise<ManualLeader> {
   const server = new ManualLeader();
   server.clock.adjust(clockAheadMs);
   server.leader.lead(true);
@@ -17,7 +17,7 @@ async function region(clockAheadMs = 2 * DAY_MS): Promise<ManualLeader> {
   const update = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 10 * MINUTE_MS * 1e6 });
   const reschedulePolicy = empty(ReschedulePolicy, { delayNs: 30e9, delayFunction: "constant", unlimited: true });
   const payload = {
-    job: sampleJob({ taskGroups: [sampleGroup({ update, reschedulePolicy })] }),
+    job: sampleJob({ taskGroups: [sampleGroup({ update, reschedulePolicy, disconnect })] }),
     evaluation: sampleEvaluation(),
     submission: null,
     enforceIndex: false,
@@ -98,5 +98,43 @@ describe("after a change of the wall clock, a leader", () => {
     server.leader.lead(true);
     await pass(server, 11 * MINUTE_MS);
     expect(statusOf(server)).toBe("failed");
+  });
+});
+
+describe.each([
+  ["stop_on_client_after", { stopOnClientAfterNs: 2 * MINUTE_MS * 1e6 }],
+  ["lost_after", { lostAfterNs: 2 * MINUTE_MS * 1e6, replace: false }],
+])("an allocation that waits for its silent node because of %s", (_, rules) => {
+  async function silentRegion(): Promise<ManualLeader> {
+    const server = await region(2 * DAY_MS, empty(DisconnectStrategy, rules));
+    await server.clock.pass(40_000);
+    expect(clientStatusOf(server)).toBe("unknown");
+    return server;
+  }
+
+  const clientStatusOf = ({ store: { allocations } }: ManualLeader) =>
+    allocations.clientAt(allocations.ofJob("default", "web")[0] as number);
+
+  test.each([1, -1])("is lost neither early nor late if the clock jumps (%i day)", async (days) => {
+    const server = await silentRegion();
+    server.clock.adjust(days * DAY_MS);
+    const evaluations = [sampleEvaluation({ id: "eeeeeeee-0000-4000-8000-000000000099" })];
+    await server.propose({ name: "evaluationUpdate", payload: { evaluations } });
+    await server.clock.pass(MINUTE_MS);
+    expect(clientStatusOf(server)).toBe("unknown");
+    await server.clock.pass(2 * MINUTE_MS);
+    expect(clientStatusOf(server)).toBe("lost");
+  });
+
+  test("is lost in time if the clock of the previous leader was ahead, and the first correction fails", async () => {
+    const server = await silentRegion();
+    server.leader.lead(false);
+    server.clock.adjust(-DAY_MS);
+    server.plans = "refused";
+    server.leader.lead(true);
+    await server.clock.pass(1000);
+    server.plans = "applied";
+    await server.clock.pass(3 * MINUTE_MS);
+    expect(clientStatusOf(server)).toBe("lost");
   });
 });

@@ -15,6 +15,24 @@ const IDS_PER_ENTRY = 250;
 const JOB_CHARACTERS_PER_ENTRY = 100_000;
 /** The estimated size of a job in that list, apart from its namespace and id. */
 const JOB_CHARACTERS = 100;
+const HOUR_MS = 3_600_000;
+
+export const defaultGarbageRules: GarbageRules = {
+  evaluationAgeMs: HOUR_MS,
+  batchEvaluationAgeMs: 24 * HOUR_MS,
+  jobAgeMs: 4 * HOUR_MS,
+  nodeAgeMs: 24 * HOUR_MS,
+  deploymentAgeMs: HOUR_MS,
+};
+
+/** Rules for a forced collection, which removes everything that is finished, regardless of its age. */
+export const forcedGarbageRules: GarbageRules = {
+  evaluationAgeMs: 0,
+  batchEvaluationAgeMs: 0,
+  jobAgeMs: 0,
+  nodeAgeMs: 0,
+  deploymentAgeMs: 0,
+};
 
 export interface GarbagePorts {
   readonly store: () => Store;

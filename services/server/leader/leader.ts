@@ -34,7 +34,8 @@ import {
   silenceOf,
 } from "#core/pipeline";
 import type { ChangeSet, Store } from "#core/store";
-import { collectGarbage } from "./collect-garbage.ts";
+import { AbsenceDates } from "./absence-dates.ts";
+import { collectGarbage, forcedGarbageRules } from "./collect-garbage.ts";
 import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
 
@@ -46,7 +47,6 @@ const LOSE_AGAIN_MS = 5000;
 /** The maximum time that one tick spends on silent nodes. Each such node needs an evaluation for each of its jobs. */
 const LOSE_SLICE_MS = 3;
 const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
 
 export interface LeaderOptions {
   readonly heartbeatMinTtlMs: number;
@@ -72,15 +72,6 @@ export interface LeaderPorts {
   readonly random: Random;
   readonly logger: Logger;
 }
-
-/** Rules for a forced collection, which removes everything that is finished, regardless of its age. */
-const FORCED: GarbageRules = {
-  evaluationAgeMs: 0,
-  batchEvaluationAgeMs: 0,
-  jobAgeMs: 0,
-  nodeAgeMs: 0,
-  deploymentAgeMs: 0,
-};
 
 /** Runs the duties of the leader while this server leads, and does nothing otherwise. */
 export class Leader {
@@ -113,10 +104,11 @@ export class Leader {
     this.#duties?.changed(changes);
   }
 
-  /** Hands out the next evaluation. While evaluations are paused, they stay in the broker. */
+  /** Hands out the next evaluation. They stay in the broker while they are paused, and after a jump of the clock. */
   dequeue(types: readonly string[]): Delivery | undefined {
     if (this.#ports.store().schedulerConfiguration?.pauseEvalBroker) return undefined;
-    return this.#duties?.broker.dequeue(types, this.#ports.clock.monotonicMs());
+    if (!this.#duties?.absenceDates.areValid()) return undefined;
+    return this.#duties.broker.dequeue(types, this.#ports.clock.monotonicMs());
   }
 
   holds({ evaluation, token }: Delivery): boolean {
@@ -137,13 +129,14 @@ export class Leader {
   }
 
   async collectGarbage(): Promise<Result<unknown>> {
-    return collectGarbage(this.#ports, FORCED);
+    return collectGarbage(this.#ports, forcedGarbageRules);
   }
 }
 
 /** The duties of the leader during one term. */
 class Duties {
   readonly broker: Broker;
+  readonly absenceDates: AbsenceDates;
   readonly #blocked = new BlockedEvaluations();
   readonly #heartbeats = new Heartbeats();
   readonly #launches = new Launches();
@@ -165,6 +158,7 @@ class Duties {
     this.#ports = ports;
     this.#options = options;
     this.broker = new Broker(() => uuidFrom(ports.random));
+    this.absenceDates = new AbsenceDates(ports);
     this.#drainer = new Drainer(ports.random);
     const { trackedVersions } = options;
     this.#deployments = new DeploymentWatcher(
@@ -304,7 +298,9 @@ class Duties {
     if (lateMs > PAUSE_MS) this.#excusePause(lateMs);
     this.#writeAgain();
     this.#failExhausted(this.broker.tick(nowMs).exhausted);
-    const isDone = this.#loseSilent(nowMs);
+    void this.absenceDates.correct();
+    const areDatesValid = this.absenceDates.areValid();
+    const isDone = !areDatesValid || this.#loseSilent(nowMs);
     void this.#launchDue();
     this.#attempt("continuing rollouts", () => this.#continueDeployments());
     this.#attempt("continuing drains", () => this.#continueDrains());
@@ -314,7 +310,7 @@ class Duties {
       this.#retry(this.#blocked.unblockConflicts());
     }
     this.#cancelNeedless();
-    if (nowMs >= this.#nextGarbageMs) {
+    if (areDatesValid && nowMs >= this.#nextGarbageMs) {
       this.#nextGarbageMs = nowMs + this.#options.garbageIntervalMs;
       void this.#collectGarbage();
     }
@@ -490,11 +486,3 @@ class Duties {
     if (current.length > 0) void this.#write(current);
   }
 }
-
-export const defaultGarbageRules: GarbageRules = {
-  evaluationAgeMs: HOUR_MS,
-  batchEvaluationAgeMs: 24 * HOUR_MS,
-  jobAgeMs: 4 * HOUR_MS,
-  nodeAgeMs: 24 * HOUR_MS,
-  deploymentAgeMs: HOUR_MS,
-};
