@@ -437,7 +437,9 @@ export class ClientNode {
     this.#watch ??= this.#options.link.watchAllocations(this.#credentials, (batch) => {
       const applied = this.allocations.apply(batch);
       void applied.then(() => {
-        this.#contact.reached();
+        // Without a lease, the servers may already be counting the time until they replace the tasks.
+        if (this.#presence.hasLease) this.#contact.reached();
+        else this.#contact.check();
         this.#presence.allocationsChanged();
         if (batch.isFull) this.#listed();
       });

@@ -65,6 +65,11 @@ export class Presence {
     return this.#isReady;
   }
 
+  /** Whether the last heartbeat is so recent that the servers cannot have marked the node as down. */
+  get hasLease(): boolean {
+    return this.#ttlMs !== undefined && !this.#hasLapsed();
+  }
+
   start(): void {
     void this.#beat();
   }

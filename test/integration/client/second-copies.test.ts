@@ -1,7 +1,7 @@
 /** These tests check that a task does not start again while an earlier copy of it is still ending. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Allocation, DisconnectStrategy, type Job, NetworkResource, Port } from "#core/model";
 import { empty } from "#core/schema";
 import type { ClientNode } from "#client/node";
@@ -91,4 +91,15 @@ test("batch work that finished while no agent ran stays finished although stop_o
   client = await startClient({ config, link: servers });
   await eventually("it has ended", () => client.allocations.get(allocation.id)?.isDone);
   expect(client.allocations.get(allocation.id)?.report.status.status).toBe("complete");
+});
+
+test("messages from servers that no longer answer do not extend stop_on_client_after", async () => {
+  const disconnect = empty(DisconnectStrategy, { stopOnClientAfterNs: 2e9 });
+  const allocation = await run(jobOf("unheard", "service", [slow], { disconnect }));
+  servers.isAway = true;
+  onTestFinished(() => void (servers.isAway = false));
+  await eventually("the node stops the task", () => {
+    servers.place({ ...allocation, clientStatus: "unknown" });
+    return client.allocations.get(allocation.id)?.isStopping;
+  });
 });
