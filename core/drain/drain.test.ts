@@ -168,6 +168,20 @@ describe("a drain", () => {
     expect(region.drained).toBe("complete");
   });
 
+  test("gives batch jobs time to report their end if the deadline has passed while there was no leader", async () => {
+    const region = await DrainRegion.of(1);
+    await region.run({ id: "report", type: "batch" });
+    await region.pass(2);
+    await region.drain(10);
+    region.leader.lead(false);
+    await region.clock.pass(60_000);
+    region.leader.lead(true);
+    await region.pass(20);
+    expect(region.on("report")).toEqual([1]);
+    await region.pass(20);
+    expect(region.on("report")).toEqual([0]);
+  });
+
   test("is complete although system jobs run, if it ignores them", async () => {
     const region = await DrainRegion.of(1);
     await region.run({ id: "logs", type: "system" });

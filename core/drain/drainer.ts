@@ -1,12 +1,14 @@
 import { type Random, slicesOf, uuidFrom } from "#core/base";
 import type { Command } from "#core/fsm";
-import { newEvaluation } from "#core/model";
+import { isBatchJob, newEvaluation } from "#core/model";
 import type { ChangeSet, JobCounts, Store } from "#core/store";
 import { movesOf, nodeStep } from "./next-moves.ts";
 
 /** The interval at which all draining nodes are checked even without a change, for example to notice deadlines. */
 const LOOK_AGAIN_MS = 5000;
 const RETRY_MS = 1000;
+/** The time that nodes get to report finished batch work to a leader that could not receive reports. */
+const REPORT_GRACE_MS = 30_000;
 /**
  * The maximum number of allocations that one log entry marks for migration. Entries are kept small, because applying
  * one blocks the event loop.
@@ -34,6 +36,8 @@ export class Drainer {
   readonly #jobs = new Set<JobCounts>();
   /** The deadlines to correct after a jump of the clock, by node ID. The drain of a node waits for its correction. */
   readonly #misdated = new Map<string, { readonly fromMs: number; readonly toMs: number }>();
+  /** The nodes whose batch work stays beyond the deadline until `untilMs`, because it may have finished unnoticed. */
+  #grace = { nodeIds: new Set<string>(), untilMs: 0 };
   #nextLookMs = 0;
   #isWriting = false;
 
@@ -55,9 +59,16 @@ export class Drainer {
     }
   }
 
+  /** Gives the draining nodes time to report. Call it after a period in which this server could not receive reports. */
+  postpone({ nodes }: Store, nowMs: number): void {
+    const nodeIds = new Set(Array.from(nodes.draining, (slot) => nodes.idAt(slot)));
+    this.#grace = { nodeIds, untilMs: nowMs + REPORT_GRACE_MS };
+  }
+
   /** Shifts the deadlines after a jump of the wall clock, so that each drain keeps its remaining time. */
   clockChanged({ nodes }: Store, jumpMs: number): void {
     this.#nextLookMs = 0;
+    this.#grace.untilMs += jumpMs;
     this.#misdated.clear();
     for (const slot of nodes.draining) {
       const fromMs = nodes.at(slot)?.drainStrategy?.forceDeadlineMs ?? 0;
@@ -96,9 +107,11 @@ export class Drainer {
     if (correction?.fromMs === node.drainStrategy.forceDeadlineMs)
       return [{ name: "drainDeadline", payload: { nodeId, ...correction } }];
     const step = nodeStep(store, node, nowMs);
-    const { startedAtMs } = node.drainStrategy;
+    const { startedAtMs, deadlineNs } = node.drainStrategy;
     if (step.kind === "complete") return [{ name: "drainCompletion", payload: { nodeId, startedAtMs } }];
+    const mayReport = deadlineNs > 0 && nowMs < this.#grace.untilMs && this.#grace.nodeIds.has(nodeId);
     for (const slot of step.slots) {
+      if (mayReport && isBatchJob(store.allocations.jobAt(slot))) continue;
       if (step.kind === "move") leaving.add(slot);
       else this.#follow(store.allocations.versionAt(slot).jobCounts);
     }

@@ -192,6 +192,7 @@ class Duties {
       this.#heartbeats.renew(node.id, isSilent ? nowMs : nowMs + this.#options.failoverHeartbeatTtlMs);
     }
     this.#launches.start(store);
+    this.#drainer.postpone(store, this.#ports.clock.nowMs());
     this.#tick();
     this.#ports.workReady();
   }
@@ -357,6 +358,7 @@ class Duties {
     });
     this.#heartbeats.postpone(lateMs + this.#options.heartbeatGraceMs);
     this.#deployments.postpone(this.#ports.clock.nowMs());
+    this.#drainer.postpone(this.#ports.store(), this.#ports.clock.nowMs());
   }
 
   /** Ends or promotes the deployments whose time has come or whose allocations have changed. */
