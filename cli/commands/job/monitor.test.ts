@@ -84,3 +84,13 @@ test("does not blame the drivers if the nodes that have them are full", async ()
   expect(await monitorEvaluation(context, "e", false)).toBe(2);
   expect(written.join("")).not.toContain("plugin");
 });
+
+test.each([
+  ["stop", "lost"],
+  ["run", "unknown"],
+] as const)("fails if the node falls silent before the tasks start (%s, %s)", async (desiredStatus, clientStatus) => {
+  const pending = empty(AllocListStub, { id: "a", jobId: "report", desiredStatus: "run", clientStatus: "pending" });
+  const { context, written } = contextOf([ok([pending]), ok([{ ...pending, desiredStatus, clientStatus }])]);
+  expect(await monitorEvaluation(context, "e", false)).toBe(1);
+  expect(written.join("")).toContain("The contact with the node of 1 of 1 allocation was lost");
+});

@@ -107,11 +107,13 @@ class Monitor {
     );
     if (!allocs.ok) return allocs;
     for (const alloc of allocs.value) this.#allocation(alloc);
-    // A failed allocation that was replaced in the meantime still counts as a failure of this evaluation.
-    return ok(allocs.value.filter((alloc) => alloc.desiredStatus === "run" || alloc.clientStatus === "failed"));
+    // A failed or lost allocation that was replaced in the meantime still counts as a failure of this evaluation.
+    const counts = ({ desiredStatus, clientStatus }: AllocListStub): boolean =>
+      desiredStatus === "run" || clientStatus === "failed" || clientStatus === "lost";
+    return ok(allocs.value.filter(counts));
   }
 
-  /** Waits until it is clear whether the tasks work. If an allocation fails, the command fails too. */
+  /** Waits until it is clear whether the tasks work. If an allocation fails or is lost, the command fails. */
   async #settle(placed: Result<readonly AllocListStub[]>): Promise<number> {
     const deadlineMs = this.#context.nowMs() + SETTLE_MS_MAX;
     let read = placed;
@@ -123,11 +125,13 @@ class Monitor {
     if (!read.ok) return fail(this.#context, "Error querying allocations: ", read.failure);
     const allocs = read.value;
     const failed = allocs.filter((alloc) => alloc.clientStatus === "failed");
+    const lost = allocs.filter(({ clientStatus }) => clientStatus === "lost" || clientStatus === "unknown");
     const late = allocs.filter((alloc) => !this.#isSettled(alloc));
     if (failed.length > 0) this.#reportFailed(failed, allocs.length);
+    if (lost.length > 0) this.#reportLost(lost, allocs.length);
     if (late.length > 0)
       this.#title(`${late.length} of ${allocs.length} allocations do not run after ${SETTLE_MS_MAX / 1000} s`);
-    return failed.length + late.length > 0 ? EXIT_FAILED : 0;
+    return failed.length + lost.length + late.length > 0 ? EXIT_FAILED : 0;
   }
 
   #interrupted(): number {
@@ -150,6 +154,12 @@ class Monitor {
     if (explained === undefined) return;
     this.#line(explained.reason);
     if (explained.hint !== undefined) hint(this.#context, explained.hint);
+  }
+
+  #reportLost(lost: readonly AllocListStub[], total: number): void {
+    const { jobId } = lost[0] as AllocListStub;
+    this.#title(`The contact with the node of ${lost.length} of ${total} allocation${total === 1 ? "" : "s"} was lost`);
+    hint(this.#context, `\`drover job status ${jobId}\` shows whether other allocations have taken over`);
   }
 
   #allocation(alloc: AllocListStub): void {
