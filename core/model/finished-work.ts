@@ -3,6 +3,9 @@ import { isBatchJob } from "./job-types.ts";
 import type { Job } from "./job.ts";
 import type { TaskState } from "./task-state.ts";
 
+/** The description of an allocation that was stopped at its time limit. Its status is `complete`, as in Nomad. */
+export const MAX_RUN_EXCEEDED = "allocation exceeded max_run_duration";
+
 /** The events that show whether a run ended by itself, and whether another run was meant to follow. */
 const RUN_EVENTS = new Set(["Started", "Restart Signaled", "Killing", "Terminated", "Killed", "Restarting"]);
 

@@ -1,5 +1,5 @@
 import { assert, type Random } from "#core/base";
-import type { TaskState } from "#core/model";
+import { MAX_RUN_EXCEEDED, type TaskState } from "#core/model";
 import { type EventDraft, events } from "./events.ts";
 import { type PauseState, pauseStateAt } from "./pause.ts";
 import type { TaskSpec } from "./spec.ts";
@@ -30,8 +30,6 @@ export interface AllocSnapshot {
   /** Whether the allocation has exceeded `max_run_duration`. */
   readonly hasOutrun: boolean;
 }
-
-const MAX_RUN_EXCEEDED = "allocation exceeded max_run_duration";
 
 /**
  * Runs the tasks of one allocation together: lifecycle stages, leader, siblings and sidecars. The caller passes in what

@@ -1,4 +1,4 @@
-import { AllocListStub, Job } from "#core/model";
+import { AllocListStub, Job, MAX_RUN_EXCEEDED } from "#core/model";
 import { idShower, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
@@ -27,10 +27,14 @@ export async function awaitEnd(context: Context, id: string, namespace: string):
 
 function report(context: Context, { id, stop }: Job, allocations: readonly AllocListStub[]): number {
   const failed = allocations.find((each) => each.nextAllocation === "" && each.clientStatus !== "complete");
-  const outcome = stop ? "was stopped" : failed ? "has failed" : "is complete";
+  const isCutShort = allocations.some(
+    (each) => each.nextAllocation === "" && each.clientDescription === MAX_RUN_EXCEEDED,
+  );
+  const end = isCutShort ? "has exceeded its max_run_duration" : "is complete";
+  const outcome = stop ? "was stopped" : failed ? "has failed" : end;
   context.io.out(`==> ${timestamp(context.nowMs())}: Job ${JSON.stringify(id)} ${outcome}\n`);
   const explained = failed && explainFailure(failed, context.program, idShower(context.flags.bool("verbose")));
   if (explained) context.io.out(`    ${explained.reason}\n`);
   if (explained?.hint !== undefined) hint(context, explained.hint);
-  return stop || failed ? 1 : 0;
+  return stop || failed || isCutShort ? 1 : 0;
 }

@@ -108,6 +108,15 @@ test("a dispatch with -wait reports how the job ends after it was rescheduled", 
   ]);
 });
 
+test("a dispatch with -wait fails if the job is stopped at its max_run_duration", async () => {
+  const { Job } = scriptJob("slow", "exec sleep 900", { type: "batch", group: { MaxRunDuration: 1e9 } }) as {
+    Job: object;
+  };
+  await agent.call("/v1/jobs", { Job: { ...Job, ParameterizedJob: {} } });
+  const { code, out } = await drover(["job", "dispatch", "-wait", "slow"], folder, agent.address);
+  expect([code, out]).toEqual([1, expect.stringContaining("has exceeded its max_run_duration")]);
+});
+
 test("a group is scaled up and down within the limits of its policy", async () => {
   const more = { type: "batch", group: { Scaling: { Enabled: true, Min: 1, Max: 3 } } };
   await agent.call("/v1/jobs", scriptJob("crew", "exec sleep 900", more));
