@@ -1,3 +1,4 @@
+import type { AllocSnapshot } from "#core/runner";
 import type { KillRule, KillRuleOf } from "#client/driver/contract";
 import type { StoredAlloc } from "./store.ts";
 import { runIdOf } from "./task-runner.ts";
@@ -17,4 +18,19 @@ export function killRulesOf(stored: readonly StoredAlloc[], maxKillTimeoutMs: nu
       });
   }
   return (runId) => rules.get(runId) ?? DEFAULT_RULE;
+}
+
+/**
+ * Returns the progress of an allocation in which the exits of these runs count as failures, or undefined if none of
+ * them is its own. A task that exits with 0 at its kill signal would otherwise seem to have finished its work.
+ */
+export function withInterruptedRuns(
+  { allocation, progress }: StoredAlloc,
+  runIds: ReadonlySet<string>,
+): AllocSnapshot | undefined {
+  const interrupted = Object.entries(progress?.tasks ?? {})
+    .filter(([name, task]) => runIds.has(runIdOf(allocation.id, name, task.run)) && !task.isRestartAsked)
+    .map(([name, task]) => [name, { ...task, isRestartAsked: true, isFailing: true }] as const);
+  if (!progress || interrupted.length === 0) return undefined;
+  return { ...progress, tasks: { ...progress.tasks, ...Object.fromEntries(interrupted) } };
 }

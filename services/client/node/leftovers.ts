@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
-import { AllocStore, killRulesOf, type StoredAlloc, undoAbandoned } from "#client/alloc";
+import { AllocStore, killRulesOf, type StoredAlloc, undoAbandoned, withInterruptedRuns } from "#client/alloc";
 import type { KillRuleOf } from "#client/driver/contract";
 import { endContainers } from "#client/driver/docker";
 import { isSame, signalNumber } from "#client/process";
@@ -93,12 +93,23 @@ async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<
     link.close();
     return found;
   }
+  markInterrupted(options, new Set(found.value.map(({ runId }) => runId)));
   const left = await endRuns(link, timers, ruleOf);
   const supervisor = link.end();
   if (supervisor)
     for (let waitedMs = 0; isSame(supervisor) && waitedMs < KILL_MS; waitedMs += END_STEP_MS)
       await sleep(timers, END_STEP_MS);
   return left === 0 ? ok(found.value.length) : err("timeout", `${left} tasks are still running`);
+}
+
+function markInterrupted({ stateDirectory, timers, logger }: StopOptions, runIds: ReadonlySet<string>): void {
+  const store = new AllocStore({ stateDirectory, timers, logger });
+  const stored = store.readAll();
+  for (const alloc of stored.ok ? stored.value : []) {
+    const progress = withInterruptedRuns(alloc, runIds);
+    if (progress) store.writeProgress(alloc.allocation.id, progress);
+  }
+  store.close();
 }
 
 /**

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
-import { AgentProcess, freePorts, killStrays, until } from "#test/support";
+import { AgentProcess, freePorts, killStrays, scriptJob, until } from "#test/support";
 
 const DROVER = join(import.meta.dirname, "../../../bin/drover");
 let folder: string;
@@ -84,4 +84,19 @@ test("an agent that stops names the tasks that keep running, and one command end
   for (const name of names) rmSync(join(folder, name));
   agent = await start();
   await Promise.all(names.map(taskOf));
+});
+
+test("batch work that exits with 0 at the signal of stop-tasks does not count as complete", async () => {
+  const script = `trap "exit 0" INT; echo $$ >${folder}/work; sleep 900 & wait`;
+  const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
+  await agent.call("/v1/jobs", scriptJob("work", script, { type: "batch", group }));
+  await taskOf("work");
+  await agent.stop();
+  expect(stopTasks("-data-dir", join(folder, "data")).status).toBe(0);
+  agent = await start();
+  const status = await until("the allocation has ended", async () => {
+    const allocations = await agent.call<{ ClientStatus: string }[]>("/v1/job/work/allocations");
+    return allocations.map(({ ClientStatus }) => ClientStatus).find((each) => each === "complete" || each === "failed");
+  });
+  expect(status).toBe("failed");
 });
