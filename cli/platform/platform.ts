@@ -1,9 +1,15 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Clock, Random, TimerHandle, Timers } from "#core/base";
 
+/**
+ * The state cannot hold instants after the year 2262, and deadlines may lie 100 years ahead. A log entry with a later
+ * time would crash the server at every start, even after the clock has been corrected.
+ */
+const LATEST_MS = Date.UTC(2150, 0);
+
 /** The clock of the machine. */
 export const systemClock: Clock = {
-  nowMs: () => Date.now(),
+  nowMs: () => Math.min(Date.now(), LATEST_MS),
   monotonicMs: () => performance.now(),
 };
 
