@@ -4,8 +4,8 @@ import { hasEnded, type Node } from "#core/model";
 import { empty } from "#core/schema";
 import { absenceRules, isExclusive, type Store } from "#core/store";
 
-/** A smaller step of the clock does no harm, because a node is silent for longer before its waiting time begins. */
-const STEP_MAX_MS = 5000;
+/** A larger step of the wall clock counts as a jump. A node is silent for longer before its waiting time begins. */
+export const STEP_MAX_MS = 5000;
 
 interface AbsenceDatesPorts {
   readonly store: () => Store;

@@ -91,6 +91,14 @@ describe("after a change of the wall clock, a leader", () => {
     expect(statusOf(server)).toBe("failed");
   });
 
+  test("does not take a jump of less than a minute out of the time of a rollout", async () => {
+    const server = await region();
+    await pass(server, 9 * MINUTE_MS);
+    server.clock.adjust(55_000);
+    await pass(server, 10_000);
+    expect(statusOf(server)).toBe("running");
+  });
+
   test("fails a rollout at its deadline, even if it began while the clock was ahead", async () => {
     const server = await region(3 * DAY_MS);
     server.leader.lead(false);

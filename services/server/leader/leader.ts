@@ -34,7 +34,7 @@ import {
   silenceOf,
 } from "#core/pipeline";
 import type { ChangeSet, Store } from "#core/store";
-import { AbsenceDates } from "./absence-dates.ts";
+import { AbsenceDates, STEP_MAX_MS } from "./absence-dates.ts";
 import { collectGarbage, forcedGarbageRules } from "./collect-garbage.ts";
 import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
@@ -336,7 +336,7 @@ class Duties {
   async #launchDue(): Promise<void> {
     const { clock, store } = this.#ports;
     const clockAheadMs = clock.nowMs() - clock.monotonicMs();
-    if (Math.abs(clockAheadMs - this.#clockAheadMs) > MINUTE_MS) {
+    if (Math.abs(clockAheadMs - this.#clockAheadMs) > STEP_MAX_MS) {
       this.#launches.start(store());
       this.#deployments.clockChanged(store(), clock.nowMs());
       this.#drainer.clockChanged(store(), clockAheadMs - this.#clockAheadMs);
