@@ -2,8 +2,8 @@ import { assert } from "#core/base";
 import type { ByteReader, ByteWriter } from "#core/wire";
 import { applyPatch, writePatch } from "./patch.ts";
 
-const UNIT_BYTES = 16;
-const CHUNK_SHIFT = 13;
+const UNIT_BYTES = 8;
+const CHUNK_SHIFT = 14;
 const CHUNK_UNITS = 1 << CHUNK_SHIFT;
 const CHUNK_BYTES = UNIT_BYTES * CHUNK_UNITS;
 /** A record begins with 20 bits for the length of its content and 4 bits for its kind. */
@@ -12,7 +12,7 @@ const HEAD_BYTES = 3;
 const LINK_BYTES = 4;
 const [WHOLE, BASE, PATCH] = [0, 1, 2];
 /** A free piece is split to hold a smaller record only if the piece is at most this many units too large. */
-const SPLIT_UNITS_MAX = 64;
+const SPLIT_UNITS_MAX = 128;
 /** A record is stored as a patch only if the patch is at most this fraction of the record's length. */
 const PATCH_SHARE = 0.5;
 
@@ -79,7 +79,7 @@ export class FrozenBytes {
 
 /**
  * Stores short records of any length in large chunks of memory. A separate typed array for each record would need more
- * memory than the record itself, and would slow down the garbage collector. An address is the number of a 16-byte unit,
+ * memory than the record itself, and would slow down the garbage collector. An address is the number of an 8-byte unit,
  * and address 0 stands for no record.
  *
  * Records of the same length mostly differ only in a few times and scores. Such a record is stored as a patch to an

@@ -6,7 +6,7 @@ import { UuidIndex, uuidWordsAt } from "./uuid-index.ts";
 
 /** Adds random rows to a `CreationOrder`, and keeps a sorted array of them as the expected result. */
 class Rows {
-  readonly #createIndex = Column.int32();
+  readonly #createIndex = new Column();
   readonly #ids = new UuidIndex();
   readonly #random = new Prng(5);
   readonly order = new CreationOrder(this.#createIndex, this.#ids, () => "default");
@@ -81,7 +81,7 @@ describe("the creation order", () => {
 });
 
 test.each([1, 2 ** 32 - 10])("batches with indexes from %i on give the same order as single rows", (lowest) => {
-  const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(4)];
+  const [createIndex, ids, random] = [new Column(), new UuidIndex(), new Prng(4)];
   const newOrder = (): CreationOrder => new CreationOrder(createIndex, ids, (slot) => `n${slot % 1000}`);
   const [single, batched] = [newOrder(), newOrder()];
   createIndex.reserve(3000);
@@ -96,7 +96,7 @@ test.each([1, 2 ** 32 - 10])("batches with indexes from %i on give the same orde
 });
 
 test("a walk through one namespace finds its slots, and skips most of the others", () => {
-  const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(3)];
+  const [createIndex, ids, random] = [new Column(), new UuidIndex(), new Prng(3)];
   const isRare = (slot: number): boolean => slot % 20_000 === 7000;
   const order = new CreationOrder(createIndex, ids, (slot) => (isRare(slot) ? "rare" : "default"));
   createIndex.reserve(60_000);

@@ -7,10 +7,10 @@ const NONE = 0;
  * the slot plus one, so that zero means that there is no link.
  */
 export class Links {
-  readonly #first = Column.int32();
-  readonly #last = Column.int32();
-  readonly #next = Column.int32();
-  readonly #previous = Column.int32();
+  readonly #first = new Column();
+  readonly #last = new Column();
+  readonly #next = new Column();
+  readonly #previous = new Column();
 
   add(owner: number, slot: number): void {
     this.#reserve(owner, slot);

@@ -63,7 +63,7 @@ export function uuidWordsAt(bytes: Uint8Array, at: number): UuidWords {
  * order.
  */
 export class UuidIndex {
-  readonly #words = Column.int32();
+  readonly #words = new Column();
   readonly #buckets = new UuidBuckets();
   #size = 0;
 
@@ -103,7 +103,7 @@ export class UuidIndex {
 
   insert(words: UuidWords, slot: number): void {
     this.#words.reserve((slot + 1) * WORDS);
-    for (let at = 0; at < WORDS; at++) this.#words.set(slot * WORDS + at, words[at] as number);
+    for (let at = 0; at < WORDS; at++) this.#words.set(slot * WORDS + at, (words[at] as number) | 0);
     this.#buckets.insert(words[0], words[1], slot, (other) => this.compare(other, words) > 0);
     this.#size++;
   }
