@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
 import { Permissions, unknownCaller } from "#core/acl";
 import { orThrow } from "#core/base";
+import { AllocationDetails } from "#core/model";
+import { empty } from "#core/schema";
+import { encodeBinary } from "#core/wire";
 import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { EventBroker, type Subscription } from "./broker.ts";
 import { forbiddenTopic, parseTopics } from "./interest.ts";
@@ -96,4 +99,24 @@ test("restoring a snapshot ends all streams and clears the history", () => {
   change(0);
   expect(open.take().ok).toBe(false);
   expect(indexesOf(subscribe("Job", 1))).toEqual([2]);
+});
+
+test("an event shows an allocation as it was, even if it is encoded after the allocation has changed", () => {
+  const report = (clientDescription: string): void => {
+    const details = encodeBinary(AllocationDetails, empty(AllocationDetails, { clientDescription }));
+    // The store reuses the memory of the previous report, and writes the new one there.
+    region.store.allocations.setPart("details", slot, new Uint8Array(0));
+    for (let round = 0; round < 2; round++) region.store.allocations.recycle();
+    region.store.allocations.setPart("details", slot, details);
+  };
+  const { change, subscribe } = world();
+  const subscription = subscribe("Allocation", 0);
+  report("before");
+  change(1);
+  report("behind");
+  region.store.allocations.setStatuses(slot, "stop", "complete");
+  const [event] = orThrow(subscription.take()).flatMap(({ events }) => events);
+  expect(JSON.parse(event?.payload() ?? "")).toMatchObject({
+    Allocation: { ID: event?.key, ClientStatus: "pending", ClientDescription: "before" },
+  });
 });

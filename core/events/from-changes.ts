@@ -22,7 +22,7 @@ import type { Struct } from "#core/schema";
 import {
   type ChangeSet,
   csiPluginSummary,
-  readAllocation,
+  keepAllocation,
   readCsiVolume,
   readServices,
   rowKey,
@@ -233,17 +233,19 @@ export function rowEvents({ rows, command }: ChangeSet, store: Store): RegionEve
 /** Creates the events for allocations and their services. Both are changed in place, so the events hold copies. */
 export function allocationEvents({ rows, allocations, command }: ChangeSet, store: Store): RegionEvent[] {
   const type = typeOfCommand.get(command) ?? "AllocationUpdateDesiredStatus";
-  const slots = [...new Set(allocations.map(({ slot }) => slot))].filter((slot) => store.allocations.isUsedAt(slot));
+  const table = store.allocations;
+  const slots = [...new Set(allocations.map(({ slot }) => slot))].filter((slot) => table.isUsedAt(slot));
   const events = slots.map((slot): RegionEvent => {
-    const { alloc } = readAllocation(store, slot);
+    const read = keepAllocation(store, slot);
+    const { namespace, id: jobId } = table.jobAt(slot);
     const payload = (): string =>
-      `{"Allocation":${encodeJson(Allocation, { ...alloc, job: null }).replace(OMITTED_FIELDS, "")}}`;
+      `{"Allocation":${encodeJson(Allocation, { ...read(), job: null }).replace(OMITTED_FIELDS, "")}}`;
     return {
       topic: "Allocation",
       type,
-      key: alloc.id,
-      namespace: alloc.namespace,
-      filterKeys: [alloc.jobId, alloc.deploymentId],
+      key: table.idAt(slot),
+      namespace,
+      filterKeys: [jobId, table.deployments.at(table.columns.deployment.get(slot))],
       payload,
     };
   });

@@ -25,7 +25,7 @@ export { type HostPort } from "./port-set.ts";
 export type { QuotaAccount } from "./quota-account.ts";
 export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";
 export { variableSizeBytes, volumeSizeMib } from "./storage-sizes.ts";
-export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts";
+export { jobOf, keepAllocation, readAllocation, readAllocationStub } from "./read-allocation.ts";
 export { partsOfServiceId, readServices, serviceInstances } from "./read-services.ts";
 export { meshCopyKey } from "./mesh-copies.ts";
 export { servicesAt } from "./service-table.ts";

@@ -26,37 +26,54 @@ export interface StoredAllocation {
  * decisions should read the columns instead.
  */
 export function readAllocation(store: Store, slot: number): StoredAllocation {
+  return { alloc: assembler(store, slot, (bytes) => bytes)(), jobVersion: store.allocations.jobAt(slot).version };
+}
+
+/**
+ * Returns a function that creates the allocation as it is now, even after it has changed or been removed. Most of the
+ * work is left to that function.
+ */
+export function keepAllocation(store: Store, slot: number): () => Allocation {
+  return assembler(store, slot, (bytes) => bytes.slice());
+}
+
+function assembler(store: Store, slot: number, keep: (bytes: Uint8Array) => Uint8Array): () => Allocation {
   const { allocations, nodes } = store;
   const { columns, bytes } = allocations;
   const { job, group } = allocations.versionAt(slot);
-  const own = bytes.get(columns.own.get(slot));
+  const own = keep(bytes.get(columns.own.get(slot)));
+  const details = keep(bytes.get(columns.details.get(slot)));
   const control = store.controlAt(slot);
+  const deploymentStatus = deploymentStatusAt(store, slot, control.deploymentStatus);
+  const metric = allocations.metrics.at(columns.metric.get(slot));
+  const nameIndex = columns.nameIndex.get(slot);
   const nodeSlot = columns.node.get(slot);
-  const alloc = assembleAllocation({
-    job,
-    group,
-    nameIndex: columns.nameIndex.get(slot),
-    placement: placementOf(own),
-    control: { ...control, deploymentStatus: deploymentStatusAt(store, slot, control.deploymentStatus) },
-    details: detailsOf(bytes.get(columns.details.get(slot))),
-    known: {
-      id: allocations.idAt(slot),
-      evalId: allocations.evaluationAt(slot),
-      deploymentId: allocations.deployments.at(columns.deployment.get(slot)),
-      nodeId: nodes.idAt(nodeSlot),
-      nodeName: nodes.at(nodeSlot)?.name ?? "",
-      signingKeyId: store.rootKeys.activeAt(columns.createIndex.get(slot))?.keyId ?? "",
-      metrics: metricOf(allocations.metrics.at(columns.metric.get(slot)), own),
-      desiredStatus: allocations.desiredAt(slot),
-      clientStatus: allocations.clientAt(slot),
-      createIndex: columns.createIndex.get(slot),
-      modifyIndex: columns.modifyIndex.get(slot),
-      allocModifyIndex: columns.allocModifyIndex.get(slot),
-      createTimeMs: columns.createTimeMs.get(slot),
-      modifyTimeMs: columns.modifyTimeMs.get(slot),
-    },
-  });
-  return { alloc, jobVersion: job.version };
+  const known = {
+    id: allocations.idAt(slot),
+    evalId: allocations.evaluationAt(slot),
+    deploymentId: allocations.deployments.at(columns.deployment.get(slot)),
+    nodeId: nodes.idAt(nodeSlot),
+    nodeName: nodes.at(nodeSlot)?.name ?? "",
+    signingKeyId: store.rootKeys.activeAt(columns.createIndex.get(slot))?.keyId ?? "",
+    metrics: null,
+    desiredStatus: allocations.desiredAt(slot),
+    clientStatus: allocations.clientAt(slot),
+    createIndex: columns.createIndex.get(slot),
+    modifyIndex: columns.modifyIndex.get(slot),
+    allocModifyIndex: columns.allocModifyIndex.get(slot),
+    createTimeMs: columns.createTimeMs.get(slot),
+    modifyTimeMs: columns.modifyTimeMs.get(slot),
+  };
+  return () =>
+    assembleAllocation({
+      job,
+      group,
+      nameIndex,
+      placement: placementOf(own),
+      control: { ...control, deploymentStatus },
+      details: detailsOf(details),
+      known: { ...known, metrics: metricOf(metric, own) },
+    });
 }
 
 const blankTransition = empty(DesiredTransition);
