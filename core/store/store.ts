@@ -16,6 +16,7 @@ import {
   type PeriodicLaunch,
   type SchedulerConfiguration,
 } from "#core/model";
+import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { AdmissionTable } from "./admission-table.ts";
 import { AllocationTable, type Health, healths, type NewAllocation, type RestoredRows } from "./allocation-table.ts";
@@ -44,6 +45,8 @@ import { TimelineTable } from "./timeline-table.ts";
 import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
+
+const BLANK_CONTROL = empty(AllocationControl);
 
 export interface AllocationStatuses {
   readonly desired: DesiredStatus;
@@ -370,8 +373,9 @@ export class Store {
   }
 
   controlAt(slot: number): AllocationControl {
-    const bytes = this.allocations.bytes.get(this.allocations.columns.control.get(slot));
-    const control = decodeBinary(AllocationControl, bytes);
+    const address = this.allocations.columns.control.get(slot);
+    if (address === 0) return BLANK_CONTROL;
+    const control = decodeBinary(AllocationControl, this.allocations.bytes.get(address));
     assert(control.ok, () => `allocation ${this.allocations.idAt(slot)}: the servers' part does not decode`);
     return control.value;
   }

@@ -204,6 +204,16 @@ test("a filter selects rows from all pages", async () => {
   expect(second.token).toBeNull();
 });
 
+test.each(["ClientStatus", "DesiredStatus", "Namespace", "JobID", "TaskGroup", "EvalID", "NodeID"])(
+  "a filter sees the same %s as the list shows",
+  async (field) => {
+    const path = "job/other/allocations?per_page=1";
+    const [row] = (await (await fetch(`http://127.0.0.1:${port}/v1/${path}`)).json()) as [Record<string, string>];
+    const filter = encodeURIComponent(`${field} == "${row[field]}"`);
+    expect((await list(`${path}&filter=${filter}`)).ids).toEqual([row["ID"]]);
+  },
+);
+
 test("a filter may use fields that the list does not show", async () => {
   const filter = encodeURIComponent('Job.Name == "web" and Resources.CPU == 100');
   expect((await list(`allocations?per_page=3&filter=${filter}`)).ids).toHaveLength(3);
@@ -223,7 +233,7 @@ test("a filter decodes a node's report only if it asks about it", async () => {
   const read = vi.spyOn(store.allocations.columns.details, "get");
   const found = async (filter: string) =>
     (await list(`job/other/allocations?filter=${encodeURIComponent(filter)}`)).ids;
-  expect(await found('ClientStatus == "failed"')).toEqual([]);
+  expect(await found('ClientStatus == "failed" or Name == "missing"')).toEqual([]);
   expect(read).not.toHaveBeenCalled();
   for (const filter of ['ClientDescription == "out of luck"', '"main" in TaskStates'])
     expect(await found(filter)).toEqual([store.allocations.idAt(slot)]);

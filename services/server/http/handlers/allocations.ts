@@ -52,15 +52,38 @@ export function slotsFromToken(store: Store, slots: readonly number[], request: 
   return start.ok ? ok(store.allocations.created.among(slots, start.value)) : start;
 }
 
+/** The fields by which callers filter most often. They can be read without decoding anything. */
+const plainFields = new Map<string, (store: Store, slot: number) => string>(
+  Object.entries({
+    clientStatus: ({ allocations }, slot) => allocations.clientAt(slot),
+    desiredStatus: ({ allocations }, slot) => allocations.desiredAt(slot),
+    namespace: ({ allocations }, slot) => allocations.jobAt(slot).namespace,
+    jobId: ({ allocations }, slot) => allocations.jobAt(slot).id,
+    taskGroup: ({ allocations }, slot) => allocations.groupAt(slot),
+    evalId: ({ allocations }, slot) => allocations.evaluationAt(slot),
+    nodeId: ({ allocations, nodes }, slot) => nodes.idAt(allocations.columns.node.get(slot)),
+  } satisfies { [K in keyof Allocation]?: (store: Store, slot: number) => Allocation[K] }),
+);
+
 /** Filters allocations. It builds only those parts of an allocation that the expression uses. */
 const filter = filterOn(Allocation, (slot: number, store, fields): Partial<Allocation> => {
+  const values: Record<string, string> = {};
+  for (const name of fields) {
+    const read = plainFields.get(name);
+    if (!read) return decodedFields(store, slot, fields);
+    values[name] = read(store, slot);
+  }
+  return values;
+});
+
+function decodedFields(store: Store, slot: number, fields: ReadonlySet<string>): Partial<Allocation> {
   if ([...fields].some((name) => AllocListStub.field(name) === undefined)) return withJob(store, slot);
   return readAllocationStub(store, slot, {
     resources: fields.has("allocatedResources"),
     taskStates: fields.has("taskStates"),
     description: fields.has("clientDescription"),
   });
-});
+}
 
 const list = withFlags(flagsOf, (request, ports, flags) =>
   readList(
