@@ -1,6 +1,6 @@
 /** Says what a search can find in each context, and who may find it. */
 import type { NamespaceCapability, Permissions } from "#core/acl";
-import type { Job } from "#core/model";
+import { allocationName, type Job } from "#core/model";
 import { rowKey, type RowTable, type Store, type TableName } from "#core/store";
 import { namespacesIn } from "#server/jobs";
 import { ALL_NAMESPACES } from "../request.ts";
@@ -53,13 +53,39 @@ function rowsIn<T>(table: Pick<RowTable<T>, "clone">, prefix: string, namespace:
 
 const named = ({ name }: { readonly name: string }): Candidate => ({ id: name, terms: () => [{ text: name }] });
 
-function* allocationsOf({ allocations }: Store, prefix: string): Generator<Candidate> {
-  for (const slot of allocations.ids.withPrefix(prefix, {})) {
-    if (!allocations.isUsedAt(slot)) continue;
-    const [id, { namespace, id: jobId }] = [allocations.idAt(slot), allocations.jobAt(slot)];
-    const text = `${jobId}.${allocations.groupAt(slot)}[${allocations.columns.nameIndex.get(slot)}]`;
-    yield { id, namespace, terms: () => [{ text, scope: [namespace, id] }] };
+/** A search may visit a million allocations and find few, so the id is spelled out only when it is needed. */
+class AllocationCandidate implements Candidate {
+  readonly namespace: string;
+  readonly #allocations: Store["allocations"];
+  readonly #slot: number;
+
+  constructor(allocations: Store["allocations"], slot: number) {
+    this.namespace = allocations.jobAt(slot).namespace;
+    this.#allocations = allocations;
+    this.#slot = slot;
   }
+
+  get id(): string {
+    return this.#allocations.idAt(this.#slot);
+  }
+
+  get scope(): readonly string[] {
+    return [this.namespace, this.id];
+  }
+
+  get text(): string {
+    const { job, group } = this.#allocations.versionAt(this.#slot);
+    return allocationName(job.id, group.name, this.#allocations.columns.nameIndex.get(this.#slot));
+  }
+
+  terms(): readonly Term[] {
+    return [this];
+  }
+}
+
+function* allocationsOf({ allocations }: Store, prefix: string): Generator<Candidate> {
+  for (const slot of allocations.ids.withPrefix(prefix, {}))
+    if (allocations.isUsedAt(slot)) yield new AllocationCandidate(allocations, slot);
 }
 
 const searchedSettings = Object.entries({ image: "images", command: "commands", class: "classes" });

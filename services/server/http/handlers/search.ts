@@ -52,12 +52,13 @@ class Search {
   #byName(name: string, context: SearchContext, wanted: string): Promise<void> {
     const { limit_results: resultsMax = 100, limit_query: examinedMax = Infinity } = this.#ports.search;
     let examined = 0;
-    return this.#walk(name, context, "", ({ terms }) => {
+    return this.#walk(name, context, "", (candidate) => {
       if (++examined > examinedMax) return false;
-      const found = [...(terms?.(this.#request.caller.permissions) ?? [])].filter(({ text }) =>
-        text.toLowerCase().includes(wanted),
-      );
-      return found.every(({ list = name, text, scope }) => this.#add(list, { ID: text, Scope: scope }, resultsMax));
+      for (const term of candidate.terms?.(this.#request.caller.permissions) ?? []) {
+        if (!term.text.toLowerCase().includes(wanted)) continue;
+        if (!this.#add(term.list ?? name, { ID: term.text, Scope: term.scope }, resultsMax)) return false;
+      }
+      return true;
     });
   }
 
@@ -87,7 +88,8 @@ class Search {
     try {
       let endMs = performance.now() + SLICE_MS;
       for (const candidate of context.candidates(store, start, this.#request.namespace)) {
-        if (candidate.id.startsWith(prefix) && this.#isVisible(context, candidate) && !take(candidate))
+        const hasPrefix = prefix === "" || candidate.id.startsWith(prefix);
+        if (hasPrefix && this.#isVisible(context, candidate) && !take(candidate))
           return void this.#truncations.set(name, true);
         if (performance.now() < endMs) continue;
         await this.#ports.yieldQueue.next();
