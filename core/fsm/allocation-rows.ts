@@ -56,6 +56,7 @@ const cells = [
 ] as const;
 const cellAt = Object.fromEntries(cells.map((name, at) => [name, at])) as Record<(typeof cells)[number], number>;
 const CELLS = cells.length;
+const ALL_CELLS = 2 ** CELLS - 1;
 const FIRST_RECORD = cellAt.own;
 /** The order of the cells in a full row. */
 const fullRowCells = [
@@ -222,8 +223,10 @@ export class AllocationDecoder {
   readonly #defined: readonly Map<number, number>[] = Array.from({ length: BASE + 1 }, () => new Map());
   /** The cells of the current row, as the snapshot has them. */
   readonly #row = new Float64Array(CELLS).fill(-1);
-  /** The cells of `#row` with the store's numbers for shared values. A cell is -1 until it has been looked up. */
-  readonly #resolved = new Float64Array(CELLS).fill(-1);
+  /** The cells of `#row` with the store's numbers for shared values. */
+  readonly #resolved = new Float64Array(CELLS);
+  /** The mask of the cells of `#resolved` that are out of date. */
+  #stale = ALL_CELLS;
   readonly #batch = new Float64Array(CELLS * STRIDE);
   readonly #ids = new Int32Array(ID_WORDS * BATCH_ROWS);
   #count = 0;
@@ -255,7 +258,7 @@ export class AllocationDecoder {
     this.#defined[DEPLOYMENT]?.forEach((number) => allocations.deployments.drop(number));
     this.#defined[METRIC]?.forEach((number) => allocations.metrics.drop(number));
     for (const defined of this.#defined) defined.clear();
-    this.#resolved.fill(-1);
+    this.#stale = ALL_CELLS;
   }
 
   #readDefinition(kind: number, reader: ByteReader): number {
@@ -288,11 +291,10 @@ export class AllocationDecoder {
 
   #readRow(reader: ByteReader): void {
     for (let word = 0; word < ID_WORDS; word++) this.#ids[this.#count * ID_WORDS + word] = reader.int32();
-    for (let mask = reader.uint(), at = 0; mask !== 0; mask >>>= 1, at++) {
-      if ((mask & 1) === 0) continue;
-      this.#row[at] = (this.#row[at] as number) + reader.int();
-      this.#resolved[at] = -1;
-    }
+    const changed = reader.uint();
+    for (let mask = changed, at = 0; mask !== 0; mask >>>= 1, at++)
+      if (mask & 1) this.#row[at] = (this.#row[at] as number) + reader.int();
+    this.#stale |= changed & ALL_CELLS;
     this.#addRow(reader, CELLS);
   }
 
@@ -300,7 +302,7 @@ export class AllocationDecoder {
     for (let word = 0; word < ID_WORDS; word++) this.#ids[this.#count * ID_WORDS + word] = reader.uint();
     for (const at of fullRowCells) this.#row[at] = reader.uint();
     this.#row.fill(0, FIRST_RECORD);
-    this.#resolved.fill(-1);
+    this.#stale = ALL_CELLS;
     this.#batch[cellAt.services * STRIDE + this.#count] = 0;
     this.#addRow(reader, hasServices ? CELLS : cellAt.services);
   }
@@ -310,7 +312,7 @@ export class AllocationDecoder {
     const batch = this.#batch;
     const resolved = this.#resolved;
     const row = this.#count++;
-    for (let at = 0; at < cellCount; at++) if (resolved[at] === -1) this.#resolve(at);
+    for (let at = 0; this.#stale !== 0; this.#stale >>= 1, at++) if (this.#stale & 1) this.#resolve(at);
     for (let at = 0; at < FIRST_RECORD; at++) batch[at * STRIDE + row] = resolved[at] as number;
     for (let at = FIRST_RECORD; at < cellCount; at++)
       batch[at * STRIDE + row] = this.#readRecord(reader, (resolved[at] as number) | 0);

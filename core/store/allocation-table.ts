@@ -90,6 +90,8 @@ export interface RestoredRows {
  */
 const ID_BATCH_ROWS = 131_072;
 const CREATION_BATCH_ROWS = 16_384;
+/** Neighbouring rows mostly agree in these columns, and a restore then counts them together. */
+const ALIKE_COLUMNS = ["metric", "version", "evaluation", "deployment", "desired", "client"] as const;
 
 /**
  * The allocations, stored as columns of numbers. Code that makes decisions reads these columns by slot. A whole
@@ -279,7 +281,15 @@ export class AllocationTable {
     while (this.#reserved < first + count) this.#reserve();
     this.ids.store(first, idWords);
     for (const [name, values] of columns) this.columns[name].setRange(first, values);
-    for (let left = count; left > 0; left--) this.#adopt(this.#slots.take());
+    for (let left = count; left > 0; left--) {
+      const slot = this.#slots.take();
+      this.#byNode.add(this.columns.node.get(slot), slot);
+    }
+    const compared = ALIKE_COLUMNS.map((name) => columns.get(name) as Float64Array);
+    for (let from = 0, end = 0; from < count; from = end) {
+      end = compared.reduce((limit, values) => equalUntil(values, from, limit), count);
+      this.#adopt(first + from, end - from);
+    }
     this.#unordered += count;
     if (this.#unordered >= CREATION_BATCH_ROWS) this.#orderByCreation();
     if (this.slotEnd - this.size >= ID_BATCH_ROWS) this.#orderById();
@@ -355,15 +365,16 @@ export class AllocationTable {
     this.ids.insertStored(this.size, this.slotEnd - this.size);
   }
 
-  /** Counts and links a restored row. */
-  #adopt(slot: number): void {
+  /** Counts and links consecutive restored rows that agree in `ALIKE_COLUMNS`. */
+  #adopt(slot: number, count: number): void {
     const { columns } = this;
-    this.versions.useAgain(columns.version.get(slot));
-    this.evaluations.useAgain(columns.evaluation.get(slot));
-    this.deployments.useAgain(columns.deployment.get(slot));
-    this.metrics.useAgain(columns.metric.get(slot));
-    this.#link(slot);
-    this.#count(slot, 1);
+    this.versions.useAgain(columns.version.get(slot), count);
+    this.evaluations.useAgain(columns.evaluation.get(slot), count);
+    this.deployments.useAgain(columns.deployment.get(slot), count);
+    this.metrics.useAgain(columns.metric.get(slot), count);
+    this.#byJob.add(this.versionAt(slot).jobNumber, slot, count);
+    this.#byEvaluation.add(columns.evaluation.get(slot), slot, count);
+    this.#count(slot, count);
   }
 
   #reserve(): void {
@@ -387,11 +398,18 @@ export class AllocationTable {
     this.#byEvaluation.remove(this.columns.evaluation.get(slot), slot);
   }
 
-  #count(slot: number, change: 1 | -1): void {
+  #count(slot: number, change: number): void {
     const { jobCounts, counts } = this.versionAt(slot);
     jobCounts.countAllocation(counts, this.columns.desired.get(slot), this.columns.client.get(slot), change);
     assert(jobCounts.allocations >= 0, "a job has no negative number of allocations");
   }
+}
+
+/** Returns the position of the first value before `limit` that differs from the one at `from`, or else `limit`. */
+function equalUntil(values: Float64Array, from: number, limit: number): number {
+  let end = from + 1;
+  while (end < limit && values[end] === values[from]) end++;
+  return end;
 }
 
 function versionKey(namespace: string, id: string, createIndex: number, version: number, group: string): string {

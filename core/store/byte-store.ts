@@ -128,7 +128,8 @@ export class ByteStore extends FrozenBytes {
   readPatch(base: number, reader: ByteReader, length: number): number {
     this.#countUses(base, 1);
     if (length === 0) return base;
-    const address = this.#begin(PATCH, base, length);
+    // Only a restore reads patches, and its store has no free pieces that are worth a search.
+    const address = this.#begin(this.#append(unitsOf(PATCH, length)), PATCH, base, length);
     reader.copyTo(this.chunkOf(address), offsetOf(address) + HEAD_BYTES + LINK_BYTES, length);
     return address;
   }
@@ -167,9 +168,8 @@ export class ByteStore extends FrozenBytes {
     return uses;
   }
 
-  /** Makes room for a record and writes its head. */
-  #begin(kind: number, link: number, length: number): number {
-    const address = this.#take(unitsOf(kind, length));
+  /** Writes the head of a record, and returns its address. */
+  #begin(address: number, kind: number, link: number, length: number): number {
     const chunk = this.#writable(address);
     setWord(chunk, offsetOf(address), length | (kind << 20));
     if (kind !== WHOLE) setWord(chunk, offsetOf(address) + HEAD_BYTES, link);
@@ -177,7 +177,7 @@ export class ByteStore extends FrozenBytes {
   }
 
   #write(kind: number, link: number, content: Uint8Array, length: number): number {
-    const address = this.#begin(kind, link, length);
+    const address = this.#begin(this.#take(unitsOf(kind, length)), kind, link, length);
     const chunk = this.chunkOf(address);
     const from = offsetOf(address) + headBytesOf(kind);
     if (length === content.length) chunk.set(content, from);

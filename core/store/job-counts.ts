@@ -8,7 +8,7 @@ const ENDED = clientStatuses.map((status) => hasEnded(status));
 export class GroupCounts {
   readonly #counts = new Int32Array(desiredStatuses.length * CLIENTS);
 
-  add(desired: number, client: number, change: 1 | -1): void {
+  add(desired: number, client: number, change: number): void {
     const at = desired * CLIENTS + client;
     this.#counts[at] = (this.#counts[at] as number) + change;
   }
@@ -58,8 +58,8 @@ export class JobCounts {
     return counts;
   }
 
-  /** Adds an allocation to the counts (`change` 1) or removes it (-1). The statuses are given as codes. */
-  countAllocation(group: GroupCounts, desired: number, client: number, change: 1 | -1): void {
+  /** Adds allocations to the counts, or removes them if `change` is negative. The statuses are given as codes. */
+  countAllocation(group: GroupCounts, desired: number, client: number, change: number): void {
     group.add(desired, client, change);
     this.allocations += change;
     if (isLive(desired, client)) this.liveAllocations += change;

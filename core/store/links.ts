@@ -12,14 +12,20 @@ export class Links {
   readonly #next = new Column();
   readonly #previous = new Column();
 
-  add(owner: number, slot: number): void {
-    this.#reserve(owner, slot);
+  /** Appends `count` consecutive slots to the list of an owner. */
+  add(owner: number, slot: number, count = 1): void {
+    const end = slot + count;
+    this.#reserve(owner, end);
     const last = this.#last.get(owner);
     this.#previous.set(slot, last);
-    this.#next.set(slot, NONE);
+    for (let at = slot + 1; at < end; at++) {
+      this.#next.set(at - 1, at + 1);
+      this.#previous.set(at, at);
+    }
+    this.#next.set(end - 1, NONE);
     if (last === NONE) this.#first.set(owner, slot + 1);
     else this.#next.set(last - 1, slot + 1);
-    this.#last.set(owner, slot + 1);
+    this.#last.set(owner, end);
   }
 
   remove(owner: number, slot: number): void {
@@ -37,10 +43,10 @@ export class Links {
     return slots;
   }
 
-  #reserve(owner: number, slot: number): void {
+  #reserve(owner: number, slotEnd: number): void {
     this.#first.reserve(owner + 1);
     this.#last.reserve(owner + 1);
-    this.#next.reserve(slot + 1);
-    this.#previous.reserve(slot + 1);
+    this.#next.reserve(slotEnd);
+    this.#previous.reserve(slotEnd);
   }
 }

@@ -1,6 +1,7 @@
 import type { Usage } from "./usage.ts";
 
 interface Sum {
+  readonly priority: number;
   cpuMhz: number;
   memoryMib: number;
   diskMib: number;
@@ -19,20 +20,22 @@ export interface Evictable {
  * therefore tell without visiting the allocations whether evicting some of them would make enough room.
  */
 export class PrioritySums {
-  readonly #sums = new Map<number, Sum>();
+  /** The sums are ordered by priority. Most nodes have only one or two. */
+  readonly #sums: Sum[] = [];
 
   /** Adds the resources of an allocation (`sign` 1) or subtracts them (-1). */
   account(priority: number, usage: Usage, sign: 1 | -1): void {
-    let sum = this.#sums.get(priority);
-    if (!sum) {
-      sum = { cpuMhz: 0, memoryMib: 0, diskMib: 0, allocations: 0 };
-      this.#sums.set(priority, sum);
-    }
+    const sums = this.#sums;
+    let at = 0;
+    while (at < sums.length && (sums[at] as Sum).priority < priority) at++;
+    if (sums[at]?.priority !== priority)
+      sums.splice(at, 0, { priority, cpuMhz: 0, memoryMib: 0, diskMib: 0, allocations: 0 });
+    const sum = sums[at] as Sum;
     sum.cpuMhz += sign * usage.cpuMhz;
     sum.memoryMib += sign * usage.memoryMib;
     sum.diskMib += sign * usage.diskMib;
     sum.allocations += sign;
-    if (sum.allocations === 0) this.#sums.delete(priority);
+    if (sum.allocations === 0) sums.splice(at, 1);
   }
 
   /**
@@ -43,15 +46,12 @@ export class PrioritySums {
   enoughAt(priorityMax: number, missing: Evictable): number | undefined {
     let { cpuMhz, memoryMib, diskMib } = missing;
     if (cpuMhz <= 0 && memoryMib <= 0 && diskMib <= 0) return 0;
-    const priorities = [...this.#sums.keys()];
-    if (priorities.length > 1) priorities.sort((left, right) => left - right);
-    for (const priority of priorities) {
-      if (priority > priorityMax) return undefined;
-      const sum = this.#sums.get(priority) as Sum;
+    for (const sum of this.#sums) {
+      if (sum.priority > priorityMax) return undefined;
       cpuMhz -= sum.cpuMhz;
       memoryMib -= sum.memoryMib;
       diskMib -= sum.diskMib;
-      if (cpuMhz <= 0 && memoryMib <= 0 && diskMib <= 0) return priority;
+      if (cpuMhz <= 0 && memoryMib <= 0 && diskMib <= 0) return sum.priority;
     }
     return undefined;
   }
@@ -59,8 +59,8 @@ export class PrioritySums {
   /** Returns the resources of the allocations whose priority is at most `priorityMax`. */
   upTo(priorityMax: number): Evictable {
     const room = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
-    for (const [priority, sum] of this.#sums) {
-      if (priority > priorityMax) continue;
+    for (const sum of this.#sums) {
+      if (sum.priority > priorityMax) break;
       room.cpuMhz += sum.cpuMhz;
       room.memoryMib += sum.memoryMib;
       room.diskMib += sum.diskMib;

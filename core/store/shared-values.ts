@@ -55,8 +55,8 @@ export class SharedValues<T> {
     return number;
   }
 
-  useAgain(number: number): number {
-    this.#uses[number] = (this.#uses[number] as number) + 1;
+  useAgain(number: number, times = 1): number {
+    this.#uses[number] = (this.#uses[number] as number) + times;
     return number;
   }
 

@@ -17,11 +17,19 @@ export function sortedByKey(unsorted: KeyedSlots): KeyedSlots {
     unsorted,
     { slots: new Int32Array(length), keys: new Uint32Array(length) },
   ];
+  const differing = differingBits(unsorted.keys);
   for (let shift = 0; shift < 32; shift += DIGIT_BITS) {
+    if (digitOf(differing, shift) === 0) continue;
     sortByDigit(from, to, shift);
     [from, to] = [to, from];
   }
   return from;
+}
+
+function differingBits(keys: Uint32Array): number {
+  let bits = 0;
+  for (let at = 1; at < keys.length; at++) bits |= (keys[at] as number) ^ (keys[0] as number);
+  return bits;
 }
 
 function sortByDigit({ slots, keys }: KeyedSlots, sorted: KeyedSlots, shift: number): void {
