@@ -4,7 +4,7 @@ import { FileWrapper, type Keyring } from "#server/keyring";
 import { scheduleOptions } from "./backup-settings.ts";
 import type { ClusterPart } from "./cluster-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import type { Machine } from "./machine.ts";
+import { type Machine, slices } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
 export function openBackups(
@@ -21,6 +21,7 @@ export function openBackups(
     exportWrappingKey: (id) => new FileWrapper(directory.keystore).exportKey(id),
     gossipKeys: () => gossipKeys.keys,
     diskRefusal: () => disk.refusal,
+    nextTurn: () => new Promise(slices.add),
     clock,
     logger: logger.child("snapshot"),
   });

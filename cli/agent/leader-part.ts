@@ -76,11 +76,12 @@ export class LeaderPart {
   }
 
   #newTerm(state: Store): Term {
-    const { clock, timers, random, logger, telemetry } = this.#ports;
+    const { clock, timers, random, logger, telemetry, afterInput } = this.#ports;
     const store = (): Store => state;
     const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
     const workReady = (): void => this.schedulers.wake();
-    const leaderPorts = { store, propose, workReady, clock, timers, random, logger: logger.child("leader") };
+    const nextTurn = (): Promise<void> => new Promise(afterInput);
+    const leaderPorts = { store, propose, workReady, nextTurn, clock, timers, random, logger: logger.child("leader") };
     const term: Term = {
       leader: new Leader(leaderPorts, this.#options),
       applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),

@@ -51,7 +51,11 @@ const nodeTriggers = new Set<EvaluationTrigger>([
  * state does not block the server. The state may change during a pause, so every row must be checked again when it is
  * removed.
  */
-export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): Generator<void, Garbage> {
+export function* findGarbage(
+  store: Store,
+  rules: GarbageRules,
+  nowMs: number,
+): Generator<undefined, Garbage, undefined> {
   const { allocations } = store;
   const isStepOver = stepCounter();
   const jobs: Garbage["jobs"][number][] = [];

@@ -48,13 +48,14 @@ export class ManualLeader {
     const { clock, random } = this;
     const common = { store: () => this.store, propose: (command: Command) => this.propose(command), clock, random };
     const workReady = (): void => this.#workers.forEach((worker) => worker.wake());
-    this.leader = new Leader({ ...common, workReady, timers: clock, logger }, options);
+    const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+    this.leader = new Leader({ ...common, workReady, nextTurn, timers: clock, logger }, options);
     this.#applier = new PlanApplier({ ...common, logger });
     const ports: WorkerPorts = {
       ...common,
       logger,
       schedulingLock: new SchedulingLock(),
-      nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
+      nextTurn,
       inFlight: () => this.#applier.inFlight(),
       submit: (plan) => this.#submit(plan),
       dequeue: (types) => this.leader.dequeue(types),

@@ -27,6 +27,7 @@ test("a broken upload is not blamed on the disk", async () => {
     exportWrappingKey: async () => ok(""),
     gossipKeys: () => [],
     diskRefusal: () => undefined,
+    nextTurn: async () => undefined,
     clock: realClock,
     logger,
   });

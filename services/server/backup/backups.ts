@@ -27,6 +27,8 @@ export interface BackupPorts {
   readonly exportWrappingKey: (id: string) => Promise<Result<string>>;
   readonly gossipKeys: () => readonly Uint8Array[];
   readonly diskRefusal: () => Result<never> | undefined;
+  /** Resolves in a later turn of the event loop. */
+  readonly nextTurn: () => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -85,11 +87,14 @@ export class Backups {
   }
 
   async #write(archive: ScratchFile): Promise<void> {
-    const { consensus, folder, region, clock } = this.#ports;
+    const { consensus, folder, region, clock, nextTurn } = this.#ports;
     await using state = await ScratchFile.create(folder);
     const [index, { term }, nowMs] = [consensus.store.lastIndex, consensus.status(), Math.floor(clock.nowMs())];
     using pieces = persistForBackup(consensus.store);
-    await state.append(pieces);
+    for (const piece of pieces) {
+      await state.append([piece]);
+      await nextTurn();
+    }
     const origin = { Index: index, Term: term, Region: region, Created: new Date(nowMs).toISOString() };
     const meta = { Version: ARCHIVE_VERSION, ID: `${term}-${index}-${nowMs}`, Size: state.bytes, ...origin };
     await writeArchive(meta, state, archive);

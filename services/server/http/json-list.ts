@@ -4,9 +4,9 @@ import type { AnswerMemory } from "./answer-memory.ts";
 import type { Cancellation } from "./cancellation.ts";
 
 /** The time for which a list is searched or encoded before other requests get their turn. */
-export const SLICE_MS = 2;
+export const SLICE_MS = 1;
 /** The time in one turn of the event loop for which all answers together may produce parts to send. */
-const SENDING_MS = 3;
+const SENDING_MS = 2;
 /** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
 const HUNG_UP = err("cancelled", "the caller has hung up");

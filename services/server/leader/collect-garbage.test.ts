@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { err, ok, type Result } from "#core/base";
 import type { Command } from "#core/fsm";
 import type { Evaluation } from "#core/model";
-import { ManualTime } from "#test/clients";
 import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 import { collectGarbage } from "./collect-garbage.ts";
 
@@ -44,7 +43,7 @@ function collect(book: RegionBook, mayWrite = (): boolean => true): Promise<Resu
     return Promise.resolve(ok(undefined));
   };
   const clock = { nowMs: () => laterMs(book), monotonicMs: () => 0 };
-  return collectGarbage({ store: () => book.store, propose, clock, timers: new ManualTime() }, rules);
+  return collectGarbage({ store: () => book.store, propose, clock, nextTurn: async () => undefined }, rules);
 }
 
 test.each(types)("a %s job that is kept because of a version tag also keeps its finished allocations", async (type) => {

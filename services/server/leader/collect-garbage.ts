@@ -1,13 +1,12 @@
-import type { Clock, Result, Timers } from "#core/base";
+import type { Clock, Result } from "#core/base";
 import { ok, slicesOf, slicesWithin } from "#core/base";
 import type { Command } from "#core/fsm";
 import { findGarbage, type Garbage, type GarbageRules } from "#core/pipeline";
 import { rowKey, type Store } from "#core/store";
+import { inTurns } from "#server/worker";
 
-/** The maximum time that the search runs in one turn of the event loop. */
-const SLICE_MS = 2;
 /** The maximum number of rows that one log entry removes, because an entry is applied without yielding. */
-const IDS_PER_ENTRY = 250;
+const IDS_PER_ENTRY = 100;
 /**
  * The maximum size, in characters, of the list of jobs that one log entry removes. Job ids vary in length, so a count
  * would not limit the size. At up to three bytes per character, the list takes at most 300 kB.
@@ -38,12 +37,14 @@ export interface GarbagePorts {
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
   readonly clock: Clock;
-  readonly timers: Timers;
+  /** Resolves in a later turn of the event loop. */
+  readonly nextTurn: () => Promise<void>;
 }
 
 /** Finds rows that are finished and old enough, and removes them with log entries of limited size. */
 export async function collectGarbage(ports: GarbagePorts, rules: GarbageRules): Promise<Result<unknown>> {
-  for (const payload of entriesOf(await search(ports, rules), ports)) {
+  const garbage = await inTurns(findGarbage(ports.store(), rules, ports.clock.nowMs()), ports);
+  for (const payload of entriesOf(garbage, ports)) {
     const written = await ports.propose({ name: "reap", payload });
     if (!written.ok) return written;
   }
@@ -79,15 +80,4 @@ function* entriesOf(garbage: Garbage, { store }: GarbagePorts): Generator<Garbag
   for (const part of slicesOf(evaluationIds, IDS_PER_ENTRY)) yield { ...nothing, evaluationIds: part.filter(mayGo) };
   for (const part of slicesOf(nodeIds, IDS_PER_ENTRY)) yield { ...nothing, nodeIds: part };
   for (const part of slicesOf(deploymentIds, IDS_PER_ENTRY)) yield { ...nothing, deploymentIds: part };
-}
-
-async function search({ store, clock, timers }: GarbagePorts, rules: GarbageRules): Promise<Garbage> {
-  const finding = findGarbage(store(), rules, clock.nowMs());
-  for (let sliceEndMs = clock.monotonicMs() + SLICE_MS; ; ) {
-    const step = finding.next();
-    if (step.done) return step.value;
-    if (clock.monotonicMs() < sliceEndMs) continue;
-    await new Promise<void>((resolve) => timers.after(0, resolve));
-    sliceEndMs = clock.monotonicMs() + SLICE_MS;
-  }
 }

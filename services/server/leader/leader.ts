@@ -1,5 +1,4 @@
 import {
-  type Clock,
   failureOf,
   type Logger,
   ok,
@@ -11,7 +10,6 @@ import {
 } from "#core/base";
 import { DeploymentWatcher } from "#core/deployment";
 import { Drainer } from "#core/drain";
-import type { Command } from "#core/fsm";
 import {
   defaultSchedulerConfiguration,
   type Evaluation,
@@ -33,9 +31,9 @@ import {
   type Silence,
   silenceOf,
 } from "#core/pipeline";
-import type { ChangeSet, Store } from "#core/store";
+import type { ChangeSet } from "#core/store";
 import { AbsenceDates, STEP_MAX_MS } from "./absence-dates.ts";
-import { collectGarbage, forcedGarbageRules } from "./collect-garbage.ts";
+import { collectGarbage, forcedGarbageRules, type GarbagePorts } from "./collect-garbage.ts";
 import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
 
@@ -62,12 +60,9 @@ export interface LeaderOptions {
   readonly trackedVersions: number;
 }
 
-export interface LeaderPorts {
-  readonly store: () => Store;
-  readonly propose: (command: Command) => Promise<Result<unknown>>;
+export interface LeaderPorts extends GarbagePorts {
   /** Called when there may be an evaluation to process. */
   readonly workReady: () => void;
-  readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;

@@ -1,7 +1,7 @@
 /**
- * Runs one slice of background work in each turn of the event loop. There are five kinds of such work: scheduling,
- * applying log entries, pushing allocations to nodes, processing the nodes' reports, and building long lists. Each keeps
- * its own slices short, but if all five ran in the same turn, a request would have to wait for all of them. The queue
+ * Runs one slice of background work in each turn of the event loop. Such work includes scheduling, applying log
+ * entries, exchanging allocations with nodes, building long lists, saving backups and searching for garbage. Each kind
+ * keeps its own slices short, but if all ran in the same turn, a request would have to wait for all of them. The queue
  * stays short, because each kind queues only its next slice.
  */
 export class SliceQueue {
