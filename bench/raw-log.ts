@@ -43,21 +43,34 @@ export class RawLog {
     closeSync(this.#descriptor);
   }
 
+  write(bytes: Uint8Array): void {
+    if (this.#offset + bytes.length > BYTES) this.#offset = 0;
+    this.#offset += writeSync(this.#descriptor, bytes, 0, bytes.length, this.#offset);
+  }
+
+  sync(): void {
+    fdatasyncSync(this.#descriptor);
+  }
+
+  /** Makes a batch durable, and then calls `answer`. The memory of `batch` is reused for the next one. */
+  protected commit(batch: Uint8Array, answer: () => void): void {
+    this.write(batch);
+    this.sync();
+    answer();
+  }
+
   #append(entry: Uint8Array): Promise<void> {
     return new Promise((resolve) => {
       this.#buffer.set(entry, this.#waiting.length * this.#entryBytes);
-      if (this.#waiting.push(resolve) === 1) setImmediate(() => this.#commit());
+      if (this.#waiting.push(resolve) === 1) setImmediate(() => this.#commitWaiting());
     });
   }
 
-  #commit(): void {
+  #commitWaiting(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    const bytes = waiting.length * this.#entryBytes;
-    if (this.#offset + bytes > BYTES) this.#offset = 0;
-    writeSync(this.#descriptor, this.#buffer, 0, bytes, this.#offset);
-    fdatasyncSync(this.#descriptor);
-    this.#offset += bytes;
-    for (const resolve of waiting) resolve();
+    this.commit(this.#buffer.subarray(0, waiting.length * this.#entryBytes), () => {
+      for (const resolve of waiting) resolve();
+    });
   }
 }
