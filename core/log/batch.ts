@@ -47,7 +47,7 @@ export function encodedBytes(batch: LaidOutBatch): number {
   return bytes;
 }
 
-function writeAttested(view: ByteView, offset: number, attested: Attested): void {
+export function writeAttested(view: ByteView, offset: number, attested: Attested): void {
   view.setU64(offset, attested.sequence);
   view.setU64(offset + 8, attested.offset);
   view.setU64(offset + 16, attested.index);

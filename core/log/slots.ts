@@ -2,7 +2,7 @@ import { crc32c, utf8Encode } from "#core/base";
 import { ByteView } from "./bytes.ts";
 import { type Disk, type LogIdentity, SLOTS_NAME } from "./disk.ts";
 import { HARD_STATE_BYTES, readHardState, type StoredHardState, writeHardState } from "./hard-state.ts";
-import { readAttested } from "./batch.ts";
+import { readAttested, writeAttested } from "./batch.ts";
 import type { Attested } from "./segment.ts";
 
 /**
@@ -27,17 +27,26 @@ function seedOf(identity: LogIdentity): number {
   return crc32c(utf8Encode(`${identity.clusterId}/${identity.serverId}/slots`));
 }
 
-export function encodeSlot(slot: Slot, identity: LogIdentity): Uint8Array {
-  const bytes = new Uint8Array(SLOT_BYTES);
-  const view = new ByteView(bytes);
-  view.setU64(0, slot.activeSequence);
-  writeHardState(view, 8, slot.hardState);
-  view.setU64(DURABLE_AT, slot.durable.sequence);
-  view.setU64(DURABLE_AT + 8, slot.durable.offset);
-  view.setU64(DURABLE_AT + 16, slot.durable.index);
-  view.setU64(DURABLE_AT + 24, slot.durable.term);
-  view.setU32(CHECKSUM_AT, crc32c(bytes, seedOf(identity), 0, CHECKSUM_AT));
-  return bytes;
+/** Encodes slots into the same buffer again and again, because one is written after almost every sync. */
+export class SlotEncoder {
+  readonly #view = new ByteView(new Uint8Array(SLOT_BYTES));
+  readonly #seed: number;
+  #encodedState: StoredHardState | undefined = undefined;
+
+  constructor(identity: LogIdentity) {
+    this.#seed = seedOf(identity);
+  }
+
+  /** The result is valid until the next call. */
+  encode({ activeSequence, hardState, durable }: Slot): Uint8Array {
+    const view = this.#view;
+    view.setU64(0, activeSequence);
+    if (hardState !== this.#encodedState) writeHardState(view, 8, hardState);
+    this.#encodedState = hardState;
+    writeAttested(view, DURABLE_AT, durable);
+    view.setU32(CHECKSUM_AT, view.crc32c(this.#seed, 0, CHECKSUM_AT));
+    return view.bytes;
+  }
 }
 
 export function decodeSlot(bytes: Uint8Array, identity: LogIdentity): Slot | undefined {

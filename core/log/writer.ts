@@ -13,7 +13,7 @@ import { type Disk, type LogIdentity, segmentName, SLOTS_NAME, spareName, SPARES
 import type { StoredHardState } from "./hard-state.ts";
 import type { LiveSegment, Recovery } from "./recover.ts";
 import { type Attested, checksumSeed, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./segment.ts";
-import { encodeSlot, SLOT_BYTES } from "./slots.ts";
+import { SLOT_BYTES, SlotEncoder } from "./slots.ts";
 
 export interface LogWriterOptions {
   readonly identity: LogIdentity;
@@ -56,6 +56,7 @@ export class LogWriter {
   readonly #options: LogWriterOptions;
   readonly #buggify: Buggify;
   readonly #sparesMax: number;
+  readonly #slots: SlotEncoder;
   #buffer: ByteView;
   #segments: LiveSegment[];
   #hardState: StoredHardState;
@@ -82,6 +83,7 @@ export class LogWriter {
     this.#disk = disk;
     this.#options = options;
     this.#buggify = options.buggify ?? neverBuggify;
+    this.#slots = new SlotEncoder(options.identity);
     this.#buffer = this.#bufferOf(FIRST_BUFFER_BYTES);
     this.#segments = [...recovery.segments];
     this.#hardState = recovery.hardState;
@@ -327,6 +329,6 @@ export class LogWriter {
 
   #encodeSlot(): Uint8Array {
     const slot = { hardState: this.#hardState, durable: this.#durable, activeSequence: this.#sequence };
-    return encodeSlot(slot, this.#options.identity);
+    return this.#slots.encode(slot);
   }
 }
