@@ -34,7 +34,11 @@ export interface Durable {
   readonly term: number;
 }
 
-const ZEROS_BYTES = 1024 * 1024;
+/**
+ * The size of the writes that fill a new file. Linux caches a file in pieces as large as the writes that created it, and
+ * every later write and sync visits all blocks of the piece that it touches.
+ */
+const ZEROS_BYTES = 64 * 1024;
 const FIRST_BUFFER_BYTES = 64 * 1024;
 /**
  * The bytes that a write needs in addition to its records: the marker of the previous write, a batch header, and its
