@@ -33,6 +33,12 @@ const FIXED_BYTES = 16;
  */
 const APPEND_BYTES = FIXED_BYTES + 40;
 
+/**
+ * Entries are encoded here, and then copied to the ring as one block. V8 copies to shared memory byte by byte unless both
+ * sides are aligned alike, and the data of a received entry can begin anywhere.
+ */
+const scratch = new Uint8Array(1280 * 1024);
+
 export function commandBytes(command: LogCommand): number {
   if (command.type !== "append") return FIXED_BYTES;
   const { batch } = command;
@@ -52,7 +58,7 @@ export function encodeCommand(command: LogCommand, target: Uint8Array): void {
 
 function encodeAppend(batch: LogBatch, isComplete: boolean, view: DataView, target: Uint8Array): void {
   const recordsEnd = APPEND_BYTES + entryRecordsBytes(batch.entries);
-  const records = layOutEntries(batch.entries, target.subarray(APPEND_BYTES, recordsEnd));
+  const records = layOutShared(batch.entries, target.subarray(APPEND_BYTES, recordsEnd));
   view.setUint32(0, APPEND, true);
   view.setUint32(4, flagsOf(batch, isComplete), true);
   const { count, firstIndex, lastIndex, lastTerm } = records;
@@ -70,6 +76,13 @@ function encodeAppend(batch: LogBatch, isComplete: boolean, view: DataView, targ
   for (const value of [batch.hardState.term, batch.hardState.mustReach]) number(value);
   number(batch.hardState.vote === undefined ? -1 : vote.length);
   target.set(vote, at);
+}
+
+function layOutShared(entries: LogBatch["entries"], target: Uint8Array): EntryRecords {
+  if (target.length > scratch.length) return layOutEntries(entries, target);
+  const records = layOutEntries(entries, scratch.subarray(0, target.length));
+  target.set(records.bytes);
+  return records;
 }
 
 function flagsOf(batch: LogBatch, isComplete: boolean): number {
