@@ -1,7 +1,7 @@
 import { type ClientHttp2Stream, constants } from "node:http2";
 import { Duplex } from "node:stream";
 import { MESSAGE_BYTES_MAX } from "#core/rpc";
-import { closeCall, framed, MessageReader } from "#server/rpc";
+import { closeCall, framed, headOf, MessageReader } from "#server/rpc";
 
 type Done = (error?: Error | null) => void;
 
@@ -10,6 +10,9 @@ type Done = (error?: Error | null) => void;
  * message is enough.
  */
 const unlimitedMemory = { take: () => true, release: () => undefined };
+
+/** A single message of at least this size is sent without being copied. */
+const LARGE_BYTES = 8 * 1024;
 
 /** A gRPC call on the caller's side, as a stream of messages. */
 export class OutgoingStream extends Duplex {
@@ -41,9 +44,15 @@ export class OutgoingStream extends Duplex {
     this.#call.resume();
   }
 
-  override _writev(messages: { chunk: Uint8Array }[], done: Done): void {
+  override _writev(writes: { chunk: Uint8Array }[], done: Done): void {
     if (this.#call.closed || this.#call.destroyed) return done();
-    this.#call.write(framed(messages.map(({ chunk }) => chunk)), () => done());
+    const messages = writes.map(({ chunk }) => chunk);
+    const [first] = messages as [Uint8Array];
+    if (messages.length > 1 || first.length < LARGE_BYTES) return void this.#call.write(framed(messages), () => done());
+    this.#call.cork();
+    this.#call.write(headOf(first));
+    this.#call.write(first, () => done());
+    this.#call.uncork();
   }
 
   override _final(done: Done): void {

@@ -92,6 +92,7 @@ export class ByteStream extends Duplex {
   widenWindow(bytes: number): void {
     this.#call.session?.settings({ initialWindowSize: bytes });
     this.#call.session?.setLocalWindowSize(bytes);
+    this.#reader.expectUpTo(bytes);
   }
 
   override _read(): void {

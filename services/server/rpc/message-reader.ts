@@ -28,6 +28,7 @@ export class MessageReader {
   #headLength = 0;
   #message = NO_BYTES;
   #length = 0;
+  #firstBytes = FIRST_BYTES;
 
   constructor(memory: MemoryPort, bytesMax: number) {
     this.#memory = memory;
@@ -37,6 +38,11 @@ export class MessageReader {
   /** Whether a message has begun to arrive and is incomplete. */
   get isWaiting(): boolean {
     return this.#headLength > 0;
+  }
+
+  /** Allocates messages of up to `bytes` at once from now on, which saves copies. Use it only for a trusted caller. */
+  expectUpTo(bytes: number): void {
+    this.#firstBytes = bytes;
   }
 
   /** Returns the messages that this piece completes. The caller must release `sizeOf(message)` bytes for each. */
@@ -90,7 +96,7 @@ export class MessageReader {
   #grow(needed: number, wanted: number): boolean {
     const room = this.#message.length;
     if (needed <= room) return true;
-    const larger = Math.min(wanted, Math.max(FIRST_BYTES, room * 2, needed));
+    const larger = Math.min(wanted, Math.max(this.#firstBytes, room * 2, needed));
     if (!this.#memory.take(larger - room)) return false;
     const message = Buffer.allocUnsafeSlow(larger);
     this.#message.copy(message, 0, 0, this.#length);
@@ -112,12 +118,23 @@ export function framed(messages: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.allocUnsafe(messages.reduce((sum, message) => sum + HEAD_BYTES + message.length, 0));
   let at = 0;
   for (const message of messages) {
-    bytes[at] = 0;
-    bytes.writeUInt32BE(message.length, at + 1);
+    writeHead(message, bytes, at);
     bytes.set(message, at + HEAD_BYTES);
     at += HEAD_BYTES + message.length;
   }
   return bytes;
+}
+
+/** Returns the head of a message, for callers who send the two separately to avoid a copy. */
+export function headOf(message: Uint8Array): Buffer {
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
+  writeHead(message, head, 0);
+  return head;
+}
+
+function writeHead(message: Uint8Array, target: Buffer, at: number): void {
+  target[at] = 0;
+  target.writeUInt32BE(message.length, at + 1);
 }
 
 /** Returns the memory that a message takes. */

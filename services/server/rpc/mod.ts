@@ -7,5 +7,5 @@ export { HttpTunnel } from "./http-tunnel.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { answerDiskCall } from "./disk-call.ts";
 export type { ByteStream } from "./byte-stream.ts";
-export { framed, MessageReader } from "./message-reader.ts";
+export { framed, headOf, MessageReader } from "./message-reader.ts";
 export { closeCall } from "./close-call.ts";
