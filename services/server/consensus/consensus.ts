@@ -96,9 +96,9 @@ export interface Leadership {
 
 /**
  * The maximum number of commands in one proposal. If one turn of the event loop produces more, the first ones are
- * proposed at once, so that the disk is busy while the rest is encoded.
+ * proposed at once, so that the disk is busy while the rest is encoded. Each proposal costs every server a sync.
  */
-const GATHERED_MAX = 256;
+const GATHERED_MAX = 2048;
 /**
  * The maximum total size of unanswered writes. Raft has its own limit, but it counts entries only until they are
  * committed, not until they are applied.
@@ -420,14 +420,14 @@ export class Consensus {
   }
 
   #apply(entry: Entry): void {
-    const { index, term, kind, data } = entry;
+    const { index, kind, data } = entry;
     if (kind === "command") {
       const { outcome, changes } = this.#machine.apply(index, data);
       this.#proposals.applied(index, changes.index, outcome);
       if (outcome.ok && outcome.value.restored) this.#announceRestore();
       else for (const listener of this.#applyListeners) listener(changes);
     }
-    this.#applied = { index, term };
+    this.#applied = entry;
     this.#snapshots.applied(data.length);
   }
 
