@@ -42,7 +42,7 @@ export interface RaftOptions {
    * snapshot instead.
    */
   readonly heldBytesMax: number;
-  /** The maximum total size of the entries in one append. */
+  /** The maximum total size of the entries in one append. Only fast followers get appends above 256 KiB. */
   readonly appendBytesMax: number;
   /** The maximum number of entries that are proposed and not yet committed. Further proposals are refused. */
   readonly uncommittedEntriesMax: number;
@@ -64,7 +64,7 @@ export const defaultLimits = {
   trailingEntries: 10_240,
   appliedBytesMax: 64 * 1024 * 1024,
   heldBytesMax: 512 * 1024 * 1024,
-  appendBytesMax: 256 * 1024,
+  appendBytesMax: 1024 * 1024,
   uncommittedEntriesMax: 65_536,
   uncommittedBytesMax: 64 * 1024 * 1024,
   readsMax: 65_536,

@@ -6,6 +6,8 @@ interface Inflight {
   readonly sequence: number;
   readonly previousIndex: number;
   readonly sentMs: number;
+  /** Whether the size limit kept further entries out of this append. */
+  readonly isFull: boolean;
 }
 
 /** A snapshot transfer to a follower. `sentMs` is the time at which the chunk at `offset` was last requested. */
@@ -24,6 +26,10 @@ type Mode = "probe" | "replicate" | "snapshot";
 const SMOOTHING = 1 / 8;
 /** A follower that has ever confirmed an append within this time is assumed to be on the local network. */
 const LAN_MS = 10;
+/** The size limit of appends to a follower that has not proved to be fast. Heartbeats have to wait behind appends. */
+const CAUTIOUS_APPEND_BYTES = 256 * 1024;
+/** A follower counts as fast if it has confirmed its latest full append within this time. */
+const FAST_MS = 20;
 
 /** The leader's knowledge about one follower in its term. */
 export class Progress {
@@ -41,6 +47,7 @@ export class Progress {
   #roundTripMs = 0;
   #acknowledgeMs = 0;
   #isNear = false;
+  #isFast = false;
 
   constructor(id: ServerId, nextIndex: number, nowMs: number) {
     this.id = id;
@@ -71,10 +78,15 @@ export class Progress {
     return this.#inflight.length < (this.mode === "probe" ? 1 : this.window(least, most));
   }
 
+  /** Returns the size limit of the next append. Large appends cost less work for each entry. */
+  appendBytes(most: number): number {
+    return this.#isFast ? most : Math.min(most, CAUTIOUS_APPEND_BYTES);
+  }
+
   /** Records an append of `count` entries after `previousIndex`, and returns its sequence number. */
-  sent(previousIndex: number, count: number, nowMs: number): number {
+  sent(previousIndex: number, count: number, isFull: boolean, nowMs: number): number {
     this.#sequence++;
-    this.#inflight.push({ sequence: this.#sequence, previousIndex, sentMs: nowMs });
+    this.#inflight.push({ sequence: this.#sequence, previousIndex, sentMs: nowMs, isFull });
     if (this.mode === "replicate") this.nextIndex = previousIndex + count + 1;
     return this.#sequence;
   }
@@ -83,6 +95,7 @@ export class Progress {
     for (let first = this.#inflight[0]; first !== undefined && first.sequence <= sequence; first = this.#inflight[0]) {
       if (first.sequence === sequence) this.#acknowledgeMs = smooth(this.#acknowledgeMs, nowMs - first.sentMs);
       this.#isNear ||= nowMs - first.sentMs < LAN_MS;
+      if (first.isFull) this.#isFast = nowMs - first.sentMs < FAST_MS;
       this.#inflight.shift();
     }
     this.matchIndex = Math.max(this.matchIndex, matchIndex);
@@ -101,6 +114,7 @@ export class Progress {
   /** Tries again from `nextIndex`, one append at a time. `matchIndex` may fall, because a follower can lose entries. */
   probeFrom(nextIndex: number): void {
     this.mode = "probe";
+    this.#isFast = false;
     this.transfer = undefined;
     this.#inflight = [];
     this.nextIndex = nextIndex;

@@ -74,9 +74,10 @@ export function replicate(server: Server, progress: Progress, isForced = false):
 function sendAppend(server: Server, progress: Progress, previousTerm: number): void {
   const previousIndex = progress.nextIndex - 1;
   const isAtEnd = previousIndex === server.log.lastIndex;
-  const bytesMax = server.buggify("raft/append/one-entry") ? 1 : server.options.appendBytesMax;
+  const bytesMax = server.buggify("raft/append/one-entry") ? 1 : progress.appendBytes(server.options.appendBytesMax);
   const entries = isAtEnd ? [] : server.log.batch(progress.nextIndex, bytesMax);
-  const sequence = progress.sent(previousIndex, entries.length, server.nowMs);
+  const isFull = previousIndex + entries.length < server.log.lastIndex;
+  const sequence = progress.sent(previousIndex, entries.length, isFull, server.nowMs);
   const { id: from, term, commitIndex: commit } = server;
   const to = progress.id;
   server.send({ type: "append-request", from, to, term, sequence, previousIndex, previousTerm, entries, commit });

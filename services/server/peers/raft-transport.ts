@@ -6,7 +6,7 @@ import type { Peers } from "./peers.ts";
 /** The maximum number of frames queued for a server. Further ones are dropped, and Raft resends them if necessary. */
 const QUEUED_FRAMES_MAX = 64;
 const RECONNECT_MS = 100;
-/** The size of the HTTP/2 flow control window. It is large enough for all the appends that Raft allows in flight. */
+/** The size of the HTTP/2 flow control window. It is large enough for the appends that Raft has in flight on a LAN. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const MESSAGES = "raft";
 const SNAPSHOTS = "raft-snapshots";
