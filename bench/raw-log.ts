@@ -1,7 +1,8 @@
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
 
 const BYTES = 64 * 1024 * 1024;
-const CHUNK = Buffer.alloc(1024 * 1024, 1);
+/** The file is filled in writes of the same size as the real log uses, because that affects the cost of later syncs. */
+const CHUNK = Buffer.alloc(64 * 1024, 1);
 
 /**
  * A simple log with which the real one is compared. It has one preallocated file and one writer for all clients. The
