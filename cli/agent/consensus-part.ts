@@ -34,6 +34,7 @@ import { withoutPretenuring } from "./pretenuring.ts";
 import { applyPeersFile, checkRepairable, replacementHint } from "./raft-recovery.ts";
 
 const SNAPSHOT_THRESHOLD = 8192;
+const SNAPSHOT_INTERVAL_MS = 120_000;
 const SEGMENT_MIB_MAX = 1024;
 
 export interface ConsensusPart {
@@ -151,5 +152,8 @@ function consensusOf(
   const replication = new Replication({ send, folder: snapshots, replaceStore: (next) => state.replace(next), logger });
   const ports = { ...machine, logger, log, snapshots, replication, freeze: persist, afterInput: slices.add };
   const snapshotThreshold = server.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD;
-  return new MeasuredConsensus(raft, state, ports, { snapshotThreshold }, machine.telemetry);
+  // An operator who sets only the threshold expects it to decide alone.
+  const usualIntervalMs = server.raft_snapshot_threshold === undefined ? SNAPSHOT_INTERVAL_MS : 0;
+  const snapshotIntervalMs = server.raft_snapshot_interval ?? usualIntervalMs;
+  return new MeasuredConsensus(raft, state, ports, { snapshotThreshold, snapshotIntervalMs }, machine.telemetry);
 }

@@ -287,6 +287,7 @@ const actedOn = new Set([
   "server.default_scheduler_config.preemption_config.service_scheduler_enabled",
   "server.raft_multiplier",
   "server.raft_logstore.wal.segment_size_mb",
+  "server.raft_snapshot_interval",
   "server.raft_snapshot_threshold",
   "server.heartbeat_grace",
   "server.min_heartbeat_ttl",

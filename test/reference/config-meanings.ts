@@ -231,6 +231,10 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     enable_event_broker: usually(true, "Whether the server offers the [event stream](../../events-and-search.md)."),
     event_buffer_size: usually(100, "The number of recent changes whose events a reader can still get."),
     raft_snapshot_threshold: usually(8192, "The number of log entries after which a snapshot may be written."),
+    raft_snapshot_interval: usually(
+      "2m",
+      "The minimum time between two snapshots, unless the log outgrows both 64 MiB and the last snapshot. If only `raft_snapshot_threshold` is set, there is no minimum.",
+    ),
     raft_trailing_logs: usually(10_240, "The number of log entries that stay after a snapshot, for slow followers."),
     job_default_priority: usually(50, "The priority of a job that sets none."),
     job_max_priority: usually(100, "The highest priority that a job may have."),

@@ -51,7 +51,7 @@ import { RaftTimer } from "./raft-timer.ts";
 import type { Replication } from "./replication.ts";
 import { Requests } from "./requests.ts";
 import type { SnapshotHead } from "./snapshot-format.ts";
-import { type SnapshotPort, Snapshots } from "./snapshots.ts";
+import { type SnapshotPort, type SnapshotRules, Snapshots } from "./snapshots.ts";
 
 /** The state machine to which committed entries are applied. */
 export interface Machine {
@@ -80,11 +80,6 @@ export interface ConsensusPorts {
   readonly afterInput: (run: () => void) => void;
   /** Called when the state can no longer be trusted, so that the process must stop. */
   readonly stop: (reason: Failure) => void;
-}
-
-export interface ConsensusOptions {
-  /** The minimum number of entries between two snapshots, unless the log has grown by 64 MiB before that. */
-  readonly snapshotThreshold: number;
 }
 
 /** Whether this server is the leader, and whether it may write yet. */
@@ -137,7 +132,7 @@ export class Consensus {
   #contactAtMs = 0;
   #allowedTypes: ReadonlySet<number> | undefined = undefined;
 
-  constructor(raft: Raft, machine: Machine, ports: ConsensusPorts, options: ConsensusOptions) {
+  constructor(raft: Raft, machine: Machine, ports: ConsensusPorts, rules: SnapshotRules) {
     this.#raft = raft;
     this.#machine = machine;
     this.#ports = ports;
@@ -153,7 +148,7 @@ export class Consensus {
         freeze: () => this.#freeze(),
         saved: (snapshot) => this.#step({ type: "snapshot-saved", snapshot }),
       },
-      options.snapshotThreshold,
+      rules,
       raft.snapshot,
     );
   }

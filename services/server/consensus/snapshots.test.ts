@@ -20,7 +20,7 @@ class HeldDisk {
   }
 }
 
-function open(latestBytes = 0) {
+function open(latestBytes = 0, snapshotIntervalMs = 0) {
   const disk = new HeldDisk();
   const time = new ManualTime();
   const lines: string[] = [];
@@ -37,7 +37,7 @@ function open(latestBytes = 0) {
   };
   const ports = { snapshots: disk, timers: time, logger, freeze, saved: (one: SnapshotDescription) => saved.push(one) };
   const latest = { id: "", index: 0, term: 1, configuration, bytes: latestBytes, hash: "" };
-  const snapshots = new Snapshots(ports, 100, latest);
+  const snapshots = new Snapshots(ports, { snapshotThreshold: 100, snapshotIntervalMs }, latest);
   /** Applies entries until a snapshot begins, and returns how many it took. */
   const entriesUntilNext = (bytes: number): number => {
     const [from, begun] = [state.index, disk.writes.length];
@@ -76,6 +76,29 @@ describe("a snapshot is written", () => {
     expect(large).toBeLessThanOrEqual(1000);
     const manySmall = open(1000 * MIB).entriesUntilNext(100);
     expect(manySmall * (100 + 2 * KIB)).toBeGreaterThanOrEqual(1000 * MIB);
+  });
+});
+
+describe("in the interval after a snapshot", () => {
+  it("the number of entries causes no other one, until the interval has passed", async () => {
+    const { disk, time, snapshots, entriesUntilNext, end } = open(0, 60_000);
+    entriesUntilNext(100);
+    await end(file(KIB));
+    for (let count = 0; count < 500; count++) snapshots.applied(100);
+    await time.pass(59_999);
+    expect(disk.writes).toHaveLength(1);
+    await time.pass(1);
+    expect(disk.writes).toHaveLength(2);
+  });
+
+  it.each([
+    [1, 64],
+    [200, 200],
+  ])("of %i MiB, the log grows by at most %i MiB", async (snapshotMib, logMib) => {
+    const { entriesUntilNext, end } = open(0, 60_000);
+    entriesUntilNext(100);
+    await end(file(snapshotMib * MIB));
+    expect(entriesUntilNext(KIB)).toBe(logMib * KIB);
   });
 });
 

@@ -32,10 +32,17 @@ export interface SnapshotsPorts {
   readonly saved: (snapshot: SnapshotDescription) => void;
 }
 
+export interface SnapshotRules {
+  /** The minimum number of entries between two snapshots, unless the log has grown by 64 MiB before that. */
+  readonly snapshotThreshold: number;
+  /** The minimum time between two snapshots, unless the log has grown by 64 MiB and by the size of the last one. */
+  readonly snapshotIntervalMs?: number;
+}
+
 /** Decides when to write a snapshot, and makes sure that only one is being written at a time. */
 export class Snapshots {
   readonly #ports: SnapshotsPorts;
-  readonly #threshold: number;
+  readonly #rules: SnapshotRules;
   readonly #abort = new AbortController();
   #latest: Pick<SnapshotDescription, "index" | "bytes">;
   #previousIndex = 0;
@@ -43,12 +50,13 @@ export class Snapshots {
   #logBytes = 0;
   #writing: Promise<void> | undefined = undefined;
   #retry: TimerHandle | undefined = undefined;
+  #pause: TimerHandle | undefined = undefined;
   #failures = 0;
   #isLatestLost = false;
 
-  constructor(ports: SnapshotsPorts, threshold: number, latest: SnapshotDescription | undefined) {
+  constructor(ports: SnapshotsPorts, rules: SnapshotRules, latest: SnapshotDescription | undefined) {
     this.#ports = ports;
-    this.#threshold = threshold;
+    this.#rules = rules;
     this.#latest = latest ?? { index: 0, bytes: 0 };
   }
 
@@ -94,6 +102,7 @@ export class Snapshots {
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#retry?.cancel();
+    this.#pause?.cancel();
     await this.#writing;
   }
 
@@ -102,11 +111,24 @@ export class Snapshots {
    * the log has grown by the size of the last snapshot. Each entry counts 2 KiB more than its data, for the work of
    * replaying it. With this rule, snapshots cost a fixed share of all writes, no matter how large the state is. By this
    * rule alone, a small state would be written every few entries, so the log must also have grown by the configured
-   * number of entries or by 64 MiB.
+   * number of entries or by 64 MiB. In the pause after a snapshot, only the disk space of the log counts, because
+   * thousands of writes per second would otherwise cause a snapshot every few seconds.
    */
   get #isDue(): boolean {
+    const isLogLarge = this.#logBytes >= LOG_BYTES_MIN;
+    if (this.#pause) return isLogLarge && this.#logBytes >= this.#latest.bytes;
     const workBytes = this.#logBytes + this.#entries * ENTRY_COST_BYTES;
-    return workBytes >= this.#latest.bytes && (this.#entries >= this.#threshold || this.#logBytes >= LOG_BYTES_MIN);
+    return workBytes >= this.#latest.bytes && (this.#entries >= this.#rules.snapshotThreshold || isLogLarge);
+  }
+
+  #beginPause(): void {
+    const { snapshotIntervalMs } = this.#rules;
+    if (!snapshotIntervalMs) return;
+    this.#pause?.cancel();
+    this.#pause = this.#ports.timers.after(snapshotIntervalMs, () => {
+      this.#pause = undefined;
+      if (this.#isDue) this.take();
+    });
   }
 
   async #write(): Promise<void> {
@@ -134,6 +156,7 @@ export class Snapshots {
     if (!this.#isLatestLost) this.#previousIndex = this.#latest.index;
     this.#isLatestLost = false;
     this.#latest = { index: head.index, bytes };
+    this.#beginPause();
     this.#ports.saved({ id, ...head, bytes, hash });
   }
 
