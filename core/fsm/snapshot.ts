@@ -365,13 +365,11 @@ export function* rowsOfSections(store: FrozenStore): Generator<{ readonly sectio
 
 function* rowBlocks({ number, noun, rows }: Section, store: FrozenStore, jobs: JobRowWriter): Generator<Uint8Array> {
   const shared = sharedNumbers.get(number);
-  let writer = new ByteWriter();
+  const writer = new ByteWriter();
   for (const row of rows(store)) {
     if (shared === undefined) writer.nested((content) => writeBinary(content, noun, row));
     else jobs.write(writer, row as Job);
-    if (writer.length < BLOCK_BYTES) continue;
-    yield block(shared ?? number, writer.finish());
-    writer = new ByteWriter();
+    if (writer.length >= BLOCK_BYTES) yield block(shared ?? number, writer.drain());
   }
   if (writer.length > 0) yield block(shared ?? number, writer.finish());
 }
