@@ -1,12 +1,11 @@
-import type { Clock, Timers } from "#core/base";
 import type { Consensus } from "#server/consensus";
-import { LeaderRoute, openRelay } from "#server/forwarding";
+import { LeaderRoute, type LeaderRoutePorts, openRelay } from "#server/forwarding";
 import type { ClusterPart } from "./cluster-part.ts";
 
 export function openRoute(
   consensus: Consensus,
   { peers, membership, identity }: Pick<ClusterPart, "peers" | "membership" | "identity">,
-  { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
+  { clock, timers, endOfTurn }: Pick<LeaderRoutePorts, "clock" | "timers" | "endOfTurn">,
 ): LeaderRoute {
   const route = new LeaderRoute({
     isAlone() {
@@ -19,6 +18,7 @@ export function openRoute(
     openRelay: (address, kind, callerAddress) => openRelay(peers, address, kind, callerAddress),
     clock,
     timers,
+    endOfTurn,
   });
   consensus.onLeadership(() => route.leadershipChanged());
   consensus.onRestored(() => route.stateReplaced());

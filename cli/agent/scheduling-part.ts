@@ -24,7 +24,7 @@ export function openScheduling(
   settings: AgentOptions["settings"],
   consensus: Consensus,
   cluster: Pick<ClusterPart, "peers" | "membership" | "identity">,
-  machine: ConstructorParameters<typeof LeaderPart>[2],
+  machine: ConstructorParameters<typeof LeaderPart>[2] & Parameters<typeof openRoute>[2],
 ): SchedulingPart {
   const { clock, timers, random, afterInput, telemetry } = machine;
   const store = (): Store => consensus.store;

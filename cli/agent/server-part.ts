@@ -85,7 +85,7 @@ function assemble(
   machine: Machine,
   { consensus, log, disk, sharedWrapper, keyring, tokens, ...cluster }: Storage,
 ): ServerPart {
-  const ports = { ...machine, afterInput: slices.add };
+  const ports = { ...machine, afterInput: slices.add, endOfTurn: setImmediate };
   const { leader, route, nodes, watches, evaluationsOfNode } = openScheduling(
     options.settings,
     consensus,

@@ -97,7 +97,7 @@ const consensus = {
   "nomad.raft.lastIndex": gauge("", "The last entry in the log."),
   "nomad.raft.peers": gauge("", "The servers in the Raft configuration."),
   "nomad.raft.apply": counter("", "Writes that were proposed to the log."),
-  "nomad.raft.barrier": counter("", "Reads for which a quorum had to confirm the leader."),
+  "nomad.raft.barrier": counter("", "Times that a quorum was asked to confirm the leader."),
   "nomad.raft.commitTime": summary("ms", "The time from proposing a write until it is applied."),
   "nomad.raft.fsm.apply": summary("ms", "The time to apply one entry."),
   "nomad.raft.leader.dispatchLog": summary("ms", "The time until new entries are on this server's disk."),

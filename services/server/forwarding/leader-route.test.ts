@@ -19,6 +19,7 @@ function routeTo(first: string | undefined) {
     openRelay: (address) => new Promise((resolve) => opening.set(address, resolve)),
     clock,
     timers: clock,
+    endOfTurn: setImmediate,
   });
   const elect = (next: string): Promise<void> => {
     leader = next;
@@ -43,11 +44,25 @@ test("a request that a paused leader has not accepted goes to the next leader", 
 
 test("a leader that no majority confirms does not serve the request locally", async () => {
   const { rounds, elect, accept, reached } = routeTo("self");
+  await settled();
   rounds[0]?.(err("no_leader", "No cluster leader"));
   await settled();
   await elect("next");
   const relay = accept("next");
   expect(await reached).toEqual(ok(relay));
+});
+
+test("the requests of one turn share a confirmation, and a later request waits for its own", async () => {
+  const { route, rounds, reached } = routeTo("self");
+  const reach = () => route.reach("http", "127.0.0.1", () => true);
+  const second = reach();
+  await settled();
+  const late = reach();
+  rounds[0]?.(ok(undefined));
+  expect(await Promise.all([reached, second])).toEqual([ok("here"), ok("here")]);
+  expect(await Promise.race([late, settled("waits")])).toBe("waits");
+  rounds[1]?.(ok(undefined));
+  expect([await late, rounds.length]).toEqual([ok("here"), 2]);
 });
 
 test.each([undefined, "self", "paused"])("a request fails after five seconds (leader: %s)", async (leader) => {

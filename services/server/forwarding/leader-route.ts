@@ -24,10 +24,14 @@ export interface LeaderRoutePorts {
   readonly openRelay: (address: string, kind: RelayKind, callerAddress: string) => Promise<Result<Duplex>>;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Calls `run` at the end of this turn of the event loop (`setImmediate`). */
+  readonly endOfTurn: (run: () => void) => void;
 }
 
 /** A relay to the leader, or "here" if a majority has just confirmed that this server leads. */
 type Destination = Duplex | "here";
+
+const HERE = ok<Destination>("here");
 
 /** Finds the leader for a request, and holds the request while there is none. */
 export class LeaderRoute {
@@ -43,6 +47,8 @@ export class LeaderRoute {
   readonly #termListeners = new Set<() => void>();
   /** The open relays, each with the address of the server at its other end. */
   readonly #relays = new Map<Duplex, string>();
+  /** The confirmation that the requests of this turn wait for. It has not been asked for yet. */
+  #nextConfirmation: Promise<boolean> | undefined = undefined;
 
   constructor(ports: LeaderRoutePorts) {
     this.#ports = ports;
@@ -87,9 +93,35 @@ export class LeaderRoute {
    * Waits for a leader, and returns a relay to it or "here". A failure guarantees that none of the caller's data has
    * reached another server.
    */
-  async reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
+  reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
+    const endMs = this.#ports.clock.monotonicMs() + HOLD_MAX_MS;
+    if (!this.#ports.isLeading() || !isWanted()) return this.#search(kind, callerAddress, isWanted, endMs);
+    this.#nextConfirmation ??= this.#confirmAtEndOfTurn();
+    return this.#nextConfirmation.then((leads) => (leads ? HERE : this.#search(kind, callerAddress, isWanted, endMs)));
+  }
+
+  /**
+   * Confirms the leadership once for all requests of a turn. A later request must not share the result, because another
+   * leader could have acknowledged a write between the confirmation and that request.
+   */
+  #confirmAtEndOfTurn(): Promise<boolean> {
+    return new Promise((resolve) => {
+      const stopWaiting = this.#atChange(HOLD_MAX_MS, () => resolve(false));
+      this.#ports.endOfTurn(() => {
+        this.#nextConfirmation = undefined;
+        void this.confirm().then((confirmed) => stopWaiting() && resolve(confirmed.ok));
+      });
+    });
+  }
+
+  /** Tries to reach the leader until `endMs`. */
+  async #search(
+    kind: RelayKind,
+    callerAddress: string,
+    isWanted: () => boolean,
+    endMs: number,
+  ): Promise<Result<Destination>> {
     const { clock } = this.#ports;
-    const endMs = clock.monotonicMs() + HOLD_MAX_MS;
     let latest: { readonly leader: string | undefined; readonly message: string } | undefined;
     while (isWanted() && clock.monotonicMs() < endMs) {
       const leader = this.#ports.otherLeader();
@@ -133,7 +165,7 @@ export class LeaderRoute {
     const address = this.#ports.otherLeader();
     if (address === undefined) {
       const confirmed = await this.confirm();
-      return confirmed.ok ? ok("here") : confirmed;
+      return confirmed.ok ? HERE : confirmed;
     }
     const relay = await this.#ports.openRelay(address, kind, callerAddress);
     if (!relay.ok) return relay;

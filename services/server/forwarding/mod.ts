@@ -1,5 +1,5 @@
 /** Forwards requests and the streams of nodes to the leader, whichever server has received them. */
-export { LeaderRoute } from "./leader-route.ts";
+export { LeaderRoute, type LeaderRoutePorts } from "./leader-route.ts";
 export { NodeGate } from "./node-gate.ts";
 export { acceptRelays, openRelay } from "./relays.ts";
 export { Turns } from "./turns.ts";

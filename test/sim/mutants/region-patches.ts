@@ -111,7 +111,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/consensus/replication.js",
     from: "replaceStore(restored.value.store)",
     to: "undefined",
-    witness: { region: 3 },
+    witness: { region: 4 },
   },
   {
     name: "snapshotSeesLaterWrites",
@@ -154,8 +154,8 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     row: "forwarding",
     what: "a server that knows no leader answers from its own state",
     file: "services/server/forwarding/leader-route.js",
-    from: 'confirmed.ok ? ok("here") : confirmed',
-    to: 'ok("here")',
+    from: "confirmed.ok ? HERE : confirmed",
+    to: "HERE",
     witness: { region: 4 },
   },
   {

@@ -52,6 +52,7 @@ interface AgentPorts {
   readonly logger: Logger;
   readonly random: Prng;
   readonly afterInput: (run: () => void) => void;
+  readonly endOfTurn: (run: () => void) => void;
 }
 
 /** One process of an agent. Its events wait while it is paused, and are dropped after it has exited. */
@@ -62,7 +63,8 @@ export class Agent implements Clock, Timers, Logger {
   longPausesMs = 0;
   openTimers = 0;
   readonly #world: World;
-  readonly #slices = new SliceQueue((run) => this.later(0.05 + this.host.random.fraction() / 2, run));
+  readonly #endOfTurn = (run: () => void): void => this.later(0.05 + this.host.random.fraction() / 2, run);
+  readonly #slices = new SliceQueue(this.#endOfTurn);
   #resumesAtMs = 0;
   #stalledUntilMs = 0;
 
@@ -72,7 +74,14 @@ export class Agent implements Clock, Timers, Logger {
   }
 
   get ports(): AgentPorts {
-    return { clock: this, timers: this, logger: this, random: this.host.random, afterInput: this.#slices.add };
+    return {
+      clock: this,
+      timers: this,
+      logger: this,
+      random: this.host.random,
+      afterInput: this.#slices.add,
+      endOfTurn: this.#endOfTurn,
+    };
   }
 
   get isAlive(): boolean {
