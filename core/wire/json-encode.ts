@@ -138,8 +138,12 @@ function writeText(value: unknown): string {
   return jsonText(value instanceof Secret ? String(value.reveal("wire")) : (value as string));
 }
 
+/** Matches a character that is not printable ASCII, a quotation mark or a backslash. */
+const MAY_NEED_ESCAPE = /[^ !#-[\]-~]/;
+
 /** Encodes a string as a JSON literal. U+2028 and U+2029 are escaped, as in Go. */
 export function jsonText(text: string): string {
+  if (!MAY_NEED_ESCAPE.test(text)) return `"${text}"`;
   const literal = JSON.stringify(text);
   return /[\u2028\u2029]/.test(literal)
     ? literal.replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029")

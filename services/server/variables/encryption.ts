@@ -1,6 +1,7 @@
 import { err, ok, type Result, utf8Decode } from "#core/base";
 import type { StoredVariable, Variable } from "#core/model";
 import { shownVariable } from "#core/variables";
+import { encodeValue } from "#core/wire";
 import type { Cipher } from "#server/keyring";
 import type { VariablePorts } from "./ports.ts";
 
@@ -16,7 +17,7 @@ function contextOf({ namespace, path }: Variable | StoredVariable): string {
 
 export async function encryptItems(cipher: Cipher, variable: Variable): Promise<Result<StoredVariable["encrypted"]>> {
   if (Object.keys(variable.items ?? {}).length === 0) return ok(null);
-  return cipher.encrypt(Buffer.from(JSON.stringify(variable.items)), contextOf(variable));
+  return cipher.encrypt(Buffer.from(encodeValue(variable.items)), contextOf(variable));
 }
 
 export async function decryptVariable(cipher: Cipher, stored: StoredVariable): Promise<Result<Variable>> {
