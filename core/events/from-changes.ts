@@ -222,12 +222,10 @@ const topics: Readonly<Partial<Record<TableName, Describe>>> = {
  * writes twice gets one event.
  */
 export function rowEvents({ rows, command }: ChangeSet, store: Store): RegionEvent[] {
-  const events = new Map<string, RegionEvent>();
-  for (const change of rows) {
-    const event = topics[change.table]?.(store, change, typeOfCommand.get(command));
-    if (event) events.set(rowKey(event.topic, event.namespace, event.key), event);
-  }
-  return [...events.values()];
+  const type = typeOfCommand.get(command);
+  const events = rows.map((row) => topics[row.table]?.(store, row, type)).filter((event) => event !== undefined);
+  if (events.length < 2) return events;
+  return [...new Map(events.map((event) => [rowKey(event.topic, event.namespace, event.key), event])).values()];
 }
 
 /** Creates the events for allocations and their services. Both are changed in place, so the events hold copies. */

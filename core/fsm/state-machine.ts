@@ -140,15 +140,20 @@ export class StateMachine {
   }
 }
 
+/** Collects what an entry does to jobs. */
+class JobChanges {
+  readonly touched = new Map<string, readonly [namespace: string, jobId: string]>();
+  /** The jobs of the allocations that the entry changed. */
+  readonly counted = new Set<JobCounts>();
+  readonly summaries = new SummaryChanges();
+  readonly deployments = new DeploymentCounts();
+}
+
 class AppliedEntry implements Applying {
   readonly store: Store;
   readonly index: number;
   readonly timeMs: number;
-  readonly #touched = new Map<string, readonly [namespace: string, jobId: string]>();
-  /** The jobs of the allocations that the entry changed. */
-  readonly #counted = new Set<JobCounts>();
-  readonly #summaries = new SummaryChanges();
-  readonly #deployments = new DeploymentCounts();
+  #changes: JobChanges | undefined = undefined;
 
   constructor(store: Store, index: number, timeMs: number) {
     this.store = store;
@@ -156,29 +161,35 @@ class AppliedEntry implements Applying {
     this.timeMs = timeMs;
   }
 
+  /** The collections are created on demand, because many entries affect no job. */
+  get #jobs(): JobChanges {
+    return (this.#changes ??= new JobChanges());
+  }
+
   touchJob(namespace: string, jobId: string): void {
-    this.#touched.set(rowKey(namespace, jobId), [namespace, jobId]);
+    this.#jobs.touched.set(rowKey(namespace, jobId), [namespace, jobId]);
   }
 
   noteStatusChange(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void {
-    this.#counted.add(version.jobCounts);
-    this.#summaries.noteStatusChange(version, from, to);
+    this.#jobs.counted.add(version.jobCounts);
+    this.#jobs.summaries.noteStatusChange(version, from, to);
   }
 
   countHealth(slot: number, change: 1 | -1): void {
-    this.#deployments.count(this.store, slot, change);
+    this.#jobs.deployments.count(this.store, slot, change);
   }
 
   addCanary(slot: number): void {
-    this.#deployments.addCanary(this.store, slot);
+    this.#jobs.deployments.addCanary(this.store, slot);
   }
 
   /** Updates the deployments, and the summaries and statuses of the jobs that the entry has affected. */
   settle(): void {
-    this.#deployments.settle(this.store, this.index, this.timeMs);
-    this.#summaries.settle(this.store, this.index);
-    for (const { namespace, jobId } of this.#counted) this.touchJob(namespace, jobId);
-    for (const [namespace, jobId] of this.#touched.values()) updateStatus(this, namespace, jobId);
+    if (!this.#changes) return;
+    this.#jobs.deployments.settle(this.store, this.index, this.timeMs);
+    this.#jobs.summaries.settle(this.store, this.index);
+    for (const { namespace, jobId } of this.#jobs.counted) this.touchJob(namespace, jobId);
+    for (const [namespace, jobId] of this.#jobs.touched.values()) updateStatus(this, namespace, jobId);
   }
 }
 
