@@ -22,6 +22,11 @@ export class VariableTable {
     return this.rows.get(rowKey(namespace, path));
   }
 
+  /** This is much faster than `get` in a large table, because few variables are locked. */
+  isLocked(namespace: string, path: string): boolean {
+    return this.#locked.size > 0 && this.#locked.get(rowKey(namespace, path)) !== undefined;
+  }
+
   locked(): Iterable<StoredVariable> {
     return this.#locked.values();
   }

@@ -106,6 +106,7 @@ describe("a lock", () => {
       await server.time.pass(59_999);
       expect([await server.acquire(), server.renews(id)]).toEqual(["", true]);
     }
+    expect(orThrow(await server.variables.delete("default", "a", null)).kind).toBe("locked");
     expect(server.book.entries).toHaveLength(1);
   });
 

@@ -64,16 +64,22 @@ export class Variables implements KeyUser {
 
   async #propose(change: Partial<VariableChange>): Promise<Result<VariableWrite>> {
     const payload = empty(VariableChange, change);
-    const { variables, lastIndex: index } = this.#ports.store();
-    // Predict the decision, and write only actual changes. Programs that wait for a lock keep asking, and their refused
-    // requests would otherwise fill the log.
-    const expected = decideChange(variables.get(payload.namespace, payload.path), payload, { index, timeMs: 0 });
-    if (!expected.ok) return expected;
-    if (expected.value.kind !== "changed") return ok({ ...expected.value, index });
+    const refusal = this.#predictRefusal(payload);
+    if (refusal) return refusal;
     const written = await this.#ports.propose({ name: "variableChange", payload });
     if (!written.ok) return written;
     const { decision } = written.value.outcome;
     assert(decision, "the change of a variable was applied without a decision");
     return ok({ index: written.value.index, ...decision });
+  }
+
+  /** Keeps refused changes out of the log. Programs that wait for a lock keep asking, and would otherwise fill it. */
+  #predictRefusal(change: VariableChange): Result<VariableWrite> | undefined {
+    const { variables, lastIndex: index } = this.#ports.store();
+    const { namespace, path, checkIndex, lock } = change;
+    if (checkIndex === null && lock === null && !variables.isLocked(namespace, path)) return undefined;
+    const expected = decideChange(variables.get(namespace, path), change, { index, timeMs: 0 });
+    if (!expected.ok) return expected;
+    return expected.value.kind === "changed" ? undefined : ok({ ...expected.value, index });
   }
 }
