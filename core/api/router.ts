@@ -42,6 +42,7 @@ export function routeOf(method: string, path: string): Route {
 
 /** Decodes the escapes of a path, or of a part of it. A path with invalid escapes stays as it is. */
 export function decodePath(path: string): string {
+  if (!path.includes("%")) return path;
   try {
     return decodeURIComponent(path);
   } catch {

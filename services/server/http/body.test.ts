@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
@@ -28,6 +29,14 @@ describe("the body of a request", () => {
     body.write("hello");
     body.end("world");
     expect(((await read) as Buffer).toString()).toBe("helloworld");
+  });
+
+  it("is returned at once if it has already arrived, and its stream ends", async () => {
+    const body = Object.assign(bodyOf(10), { complete: true });
+    body.write("hello");
+    body.end("world");
+    expect(new Bodies(new HeldTimers()).read(body, "a", 10)).toEqual(Buffer.from("helloworld"));
+    await once(body, "end");
   });
 
   it("is copied as it arrives, so that its chunks need not be kept", async () => {

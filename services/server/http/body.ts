@@ -9,6 +9,8 @@ const TOTAL_BYTES_MAX = 128 * 1024 * 1024;
 /** A body must arrive completely within this time. */
 const BODY_MS = 30_000;
 
+export const NO_BODY = Buffer.alloc(0);
+
 /** Receives the bodies of requests, and limits their size, their duration and the memory that all of them use. */
 export class Bodies {
   readonly #timers: Timers;
@@ -18,10 +20,12 @@ export class Bodies {
     this.#timers = timers;
   }
 
-  /** Resolves with the complete body, or with the answer that refuses it. The rest of a refused body is discarded. */
-  read(stream: IncomingMessage, caller: string, bytesMax: number): Promise<Buffer | Reply> {
+  /** Returns the complete body, or the answer that refuses it. The rest of a refused body is discarded. */
+  read(stream: IncomingMessage, caller: string, bytesMax: number): Promise<Buffer | Reply> | Buffer | Reply {
     const declared = declaredBytes(stream);
-    if (declared > bytesMax) return Promise.resolve(tooLarge(bytesMax));
+    if (declared > bytesMax) return tooLarge(bytesMax);
+    // On a busy server, most bodies arrive while their requests wait for their turn. They need no timer and no quota.
+    if (stream.complete && declared > 0 && stream.readableLength === declared) return stream.read() as Buffer;
     return new Promise((resolve) => {
       const body = new GrowingBuffer();
       let bytes = 0;
@@ -53,7 +57,7 @@ export class Bodies {
 
 /** Collects chunks in one buffer. A list of chunks would cost hundreds of bytes for each, which no quota counts. */
 class GrowingBuffer {
-  #room: Buffer = Buffer.alloc(0);
+  #room: Buffer = NO_BODY;
   #length = 0;
 
   get content(): Buffer {

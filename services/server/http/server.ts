@@ -29,7 +29,7 @@ import { Turns } from "#server/forwarding";
 import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
-import { Bodies, hasBody, refuseUpload } from "./body.ts";
+import { Bodies, hasBody, NO_BODY, refuseUpload } from "./body.ts";
 import { Cancellation } from "./cancellation.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
@@ -51,7 +51,6 @@ import { WebSockets } from "./websockets.ts";
 const CONNECTIONS_MAX = 16_384;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
-const NO_BODY = Buffer.alloc(0);
 const NO_ENDPOINT = "no endpoint has this path; /v1/openapi.json lists the endpoints of this agent";
 const INTERNAL = failure("internal", "internal error: see the agent's log");
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
