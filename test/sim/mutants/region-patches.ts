@@ -82,8 +82,8 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     row: "heartbeats",
     what: "a deadline expires although a heartbeat has renewed it",
     file: "core/pipeline/heartbeats.js",
-    from: "this.#deadlines.get(next.nodeId) !== next.atMs",
-    to: "!this.#deadlines.has(next.nodeId)",
+    from: "next.atMs > next.checkAtMs",
+    to: "false",
     witness: { region: 1 },
   },
   {
