@@ -13,9 +13,11 @@ type Handlers = Readonly<Record<NodeMethod, (stream: ByteStream) => void>>;
 export class NodeGate {
   readonly #route: LeaderRoute;
   readonly #handlers: Handlers;
+  readonly #bundledNodesMin: number;
   #relayedNodes = 0;
 
-  constructor(route: LeaderRoute, handlers: Handlers) {
+  constructor(route: LeaderRoute, handlers: Handlers, bundledNodesMin = BUNDLED_NODES_MIN) {
+    this.#bundledNodesMin = bundledNodesMin;
     this.#route = route;
     this.#handlers = handlers;
   }
@@ -63,7 +65,7 @@ export class NodeGate {
     leader.on("drain", () => stream.resume());
     stream.once("end", () => leader.end()).once("close", () => this.#relayedNodes--);
     stream.on("data", (message: Buffer) => {
-      if (this.#relayedNodes < BUNDLED_NODES_MIN || !heartbeats.add(node, message)) relay(message);
+      if (this.#relayedNodes < this.#bundledNodesMin || !heartbeats.add(node, message)) relay(message);
     });
   }
 }

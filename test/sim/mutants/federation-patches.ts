@@ -39,7 +39,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/rollout/turns.js",
     from: "unconfirmed.length > 0",
     to: "false",
-    witness: { federation: 31, oracle: "no overlap" },
+    witness: { federation: 35, oracle: "no overlap" },
   },
   {
     name: "ignoresPeerFailure",

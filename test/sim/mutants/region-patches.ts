@@ -165,7 +165,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/forwarding/node-gate.js",
     from: "this.#route.atEndOfTerm(() => stream.destroy())",
     to: "() => {}",
-    witness: { region: 9 },
+    witness: { region: 13 },
   },
   {
     name: "holdsNothing",

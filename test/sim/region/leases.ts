@@ -1,5 +1,5 @@
 import type { SchedulingPart } from "#cli/agent";
-import type { Result } from "#core/base";
+import { ok, type Result } from "#core/base";
 import type { Consensus } from "#server/consensus";
 import type { NodeLease } from "#server/nodes";
 import { Violation } from "../raft/ledger.ts";
@@ -40,6 +40,12 @@ export class LeaseWatch {
     const [register, heartbeat] = [nodes.register.bind(nodes), nodes.heartbeat.bind(nodes)];
     nodes.register = async (node, check) => this.#granted(node.id, await register(node, check));
     nodes.heartbeat = async (id, secret, status) => this.#granted(id, await heartbeat(id, secret, status));
+    const renew = nodes.renew.bind(nodes);
+    nodes.renew = (id, secret) => {
+      const heartbeatTtlMs = renew(id, secret);
+      if (heartbeatTtlMs !== undefined) this.#granted(id, ok({ heartbeatTtlMs }));
+      return heartbeatTtlMs;
+    };
   }
 
   /** The time on the server's clock, minus the long pauses in which the server could not receive heartbeats. */

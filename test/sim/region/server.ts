@@ -239,12 +239,14 @@ export class ServerProcess {
       servers: () => this.membership.servers().map(({ address }) => address),
       region: region.name,
     });
-    const gate = new NodeGate(this.scheduling.route, {
+    const handlers: ConstructorParameters<typeof NodeGate>[1] = {
       nodeStream: (stream) => streams.accept(stream),
       heartbeats: (stream) => streams.acceptHeartbeats(stream),
       nodeCall: (stream) => streams.acceptCall(stream),
       disk: (stream) => stream.refuse("simulated nodes have no disks"),
-    });
+    };
+    // Simulated regions have few nodes. With this limit, heartbeats travel both in bundles and on their own.
+    const gate = new NodeGate(this.scheduling.route, handlers, 2);
     acceptRelays(
       this.#peers,
       () => this.consensus.leadership.isEstablished,
