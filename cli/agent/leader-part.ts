@@ -21,6 +21,7 @@ interface Term {
 type Log = Pick<Consensus, "store" | "propose">;
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
   readonly afterInput: (run: () => void) => void;
+  readonly endUnderway?: WorkerPorts["endUnderway"];
   /** Undefined in the simulator, which records no metrics. */
   readonly telemetry?: Telemetry;
 };
@@ -94,7 +95,7 @@ export class LeaderPart {
 }
 
 function workerPorts({ leader, applier }: Term, store: () => Store, ports: Ports): WorkerPorts {
-  const { clock, random, logger, afterInput } = ports;
+  const { clock, random, logger, afterInput, endUnderway } = ports;
   return {
     store,
     clock,
@@ -102,6 +103,7 @@ function workerPorts({ leader, applier }: Term, store: () => Store, ports: Ports
     logger: logger.child("worker"),
     schedulingLock: new SchedulingLock(),
     nextTurn: () => new Promise(afterInput),
+    endUnderway,
     inFlight: () => applier.inFlight(),
     submit: (plan) => applier.submit(plan),
     dequeue: (types) => leader.dequeue(types),

@@ -30,7 +30,8 @@ export function openScheduling(
   const store = (): Store => consensus.store;
   const propose: Consensus["propose"] = (command, requestId) => consensus.propose(command, requestId);
   const watches = new Watches();
-  const leader = new LeaderPart(settings, consensus, machine);
+  const endUnderway = (allocId: string): Promise<unknown> | undefined => nodes.endUnderway(allocId);
+  const leader = new LeaderPart(settings, consensus, { ...machine, endUnderway });
   const route = openRoute(consensus, cluster, machine);
   const evaluationsOfNode = (nodeId: string, change?: NodeChange): Evaluation[] =>
     nodeEvaluations(consensus.store, nodeId, { clock, random }, change);

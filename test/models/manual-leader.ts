@@ -57,6 +57,7 @@ export class ManualLeader {
       schedulingLock: new SchedulingLock(),
       nextTurn,
       inFlight: () => this.#applier.inFlight(),
+      endUnderway: (allocId) => this.nodes.endUnderway(allocId),
       submit: (plan) => this.#submit(plan),
       dequeue: (types) => this.leader.dequeue(types),
       holds: (delivery) => this.leader.holds(delivery),

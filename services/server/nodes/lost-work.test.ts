@@ -1,6 +1,7 @@
 /** Runs the real task machines against the real leader, for each way in which a node can return with batch work. */
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
+import type { Command } from "#core/fsm";
 import { DisconnectStrategy, type Job, type Task, type TaskGroup } from "#core/model";
 import { packReport } from "#core/rpc";
 import { AllocMachine, type AllocSnapshot, type TaskInput, type TaskSpec, taskSpec } from "#core/runner";
@@ -194,4 +195,31 @@ test("work runs again if only one of its main tasks has finished", async () => {
   region.exit("main");
   await region.join(1);
   expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
+
+/** A region whose log keeps the order of its entries, and applies each of them only when the test says so. */
+class SlowRegion extends Region {
+  isSlow = false;
+  readonly waiting: (() => void)[] = [];
+
+  override async propose(command: Command): ReturnType<Region["propose"]> {
+    if (this.isSlow) await new Promise<void>((resolve) => this.waiting.push(resolve));
+    return super.propose(command);
+  }
+}
+
+test("work runs once if its end waits for the log behind the entry that marks its node as down", async () => {
+  const region = new SlowRegion("batch", { tasks: [main] });
+  await region.start();
+  region.isSlow = true;
+  await region.loseNode();
+  region.exit("main");
+  const reported = region.report();
+  await region.clock.pass(100);
+  while (region.waiting.length > 0) {
+    region.waiting.shift()?.();
+    await region.clock.pass(100);
+  }
+  await reported;
+  expect(region.statuses).toEqual(["run complete"]);
 });

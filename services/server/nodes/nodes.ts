@@ -113,6 +113,10 @@ export class Nodes {
     return reports.length === 0 && !mustReport(node.value) ? ok(undefined) : this.#reports.add(nodeId, reports);
   }
 
+  endUnderway(allocId: string): Promise<unknown> | undefined {
+    return this.#reports.endUnderway(allocId);
+  }
+
   /** Sends a node its allocations: first all of them, and then those that change. */
   async watch(nodeId: string, secretId: string, push: (batch: PushedChanges) => void): Promise<Result<Disposable>> {
     const current = await this.#ports.current();

@@ -44,6 +44,8 @@ class ReportEntry {
   readonly nodes: { readonly nodeId: string; readonly reports: AllocationReport[] }[] = [];
   settle: (result: Result<void>) => void = () => undefined;
   readonly written = new Promise<Result<void>>((resolve) => (this.settle = resolve));
+  /** The ids of the allocations that are reported to have ended. */
+  readonly ends = new Set<string>();
   #rows = 0;
   #bytes = 0;
 
@@ -54,6 +56,7 @@ class ReportEntry {
     if (this.#rows > 0 && (rows > ROWS_PER_ENTRY || bytes > REPORT_BYTES_PER_ENTRY)) return false;
     this.#rows = rows;
     this.#bytes = bytes;
+    if (report && hasEnded(report.clientStatus)) this.ends.add(report.id);
     const last = this.nodes.at(-1);
     if (last?.nodeId !== nodeId) this.nodes.push({ nodeId, reports: report ? [report] : [] });
     else if (report) last.reports.push(report);
@@ -68,6 +71,8 @@ export class Reports {
   #open: ReportEntry | undefined;
   /** The entries that are written next, in this order. */
   readonly #closed: ReportEntry[] = [];
+  /** All entries that have not been applied or refused yet. */
+  readonly #underway = new Set<ReportEntry>();
 
   constructor(ports: ReportsPorts) {
     this.#ports = ports;
@@ -77,6 +82,12 @@ export class Reports {
   add(nodeId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
     if (reports.length <= 1) return this.#addOne(nodeId, reports[0] && withinSizeLimits(reports[0]));
     return allWritten(new Set(reports.map((report) => this.#addOne(nodeId, withinSizeLimits(report)))));
+  }
+
+  /** Returns the write of a report that this allocation has ended, if one is under way. */
+  endUnderway(allocId: string): Promise<unknown> | undefined {
+    for (const { ends, written } of this.#underway) if (ends.has(allocId)) return written;
+    return undefined;
   }
 
   #addOne(nodeId: string, report: AllocationReport | undefined): Promise<Result<void>> {
@@ -90,6 +101,8 @@ export class Reports {
     if (this.#open) this.#close(this.#open);
     const entry = new ReportEntry();
     this.#open = entry;
+    this.#underway.add(entry);
+    void entry.written.then(() => this.#underway.delete(entry));
     this.#ports.after(GATHER_MS, () => this.#close(entry));
     return entry;
   }

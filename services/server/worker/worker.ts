@@ -1,5 +1,5 @@
-import { type Clock, type Logger, type Random, type Result, uuidFrom } from "#core/base";
-import type { Evaluation } from "#core/model";
+import { type Clock, type Logger, ok, type Random, type Result, uuidFrom } from "#core/base";
+import { type Evaluation, hasEnded } from "#core/model";
 import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
 import type { Store, UsageChanges } from "#core/store";
@@ -25,6 +25,8 @@ export interface WorkerPorts {
   readonly nack: (delivery: Delivery) => void;
   readonly inFlight: () => UsageChanges;
   readonly submit: (plan: SubmittedPlan) => Promise<Result<PlanOutcome>>;
+  /** Returns the write of a report that an allocation has ended, if one is under way. */
+  readonly endUnderway?: ((allocId: string) => Promise<unknown> | undefined) | undefined;
   /** Called when a worker begins to schedule an evaluation, and when it begins to check the plan. */
   readonly stepBegan?: (evaluation: Evaluation, step: "schedule" | "check") => void;
   /** All workers of a server share this lock. */
@@ -92,6 +94,12 @@ export class Worker {
       const snapshotIndex = this.#ports.store().lastIndex;
       await this.#ports.nextTurn();
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
+      const ends = this.#overlookedEnds(decision, snapshotIndex);
+      if (ends.length > 0) {
+        guard[Symbol.dispose]();
+        await Promise.all(ends);
+        return ok("progress");
+      }
       const finished = this.#finished(evaluation, decision, snapshotIndex);
       const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
       const { id: evalId, namespace, jobId, triggeredBy } = evaluation;
@@ -114,6 +122,20 @@ export class Worker {
     stepBegan?.(evaluation, "check");
     yield;
     return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
+  }
+
+  /**
+   * Finds the reports of ends that would enter the log ahead of a plan that marks the same allocations as lost. The plan
+   * would replace their outcome, and finished work would run again, so it must be made anew once they are written.
+   */
+  #overlookedEnds({ stopped }: Decision, snapshotIndex: number): Promise<unknown>[] {
+    const { allocations } = this.#ports.store();
+    return stopped.flatMap(({ slot, clientStatus }) => {
+      if (clientStatus !== "lost") return [];
+      const isWritten =
+        hasEnded(allocations.clientAt(slot)) && allocations.columns.modifyIndex.get(slot) > snapshotIndex;
+      return isWritten ? Promise.resolve() : (this.#ports.endUnderway?.(allocations.idAt(slot)) ?? []);
+    });
   }
 
   #failed(evaluation: Evaluation, reason: string): false {
