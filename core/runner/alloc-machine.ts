@@ -46,7 +46,7 @@ export class AllocMachine {
   #isDraining = false;
   #hasOutrun: boolean;
   #isOverdue = false;
-  /** The runs of an earlier agent that the driver has not found again, by task. They may have exited. */
+  /** The runs that may have exited unnoticed, by task, such as those of an earlier agent that are not recovered yet. */
   readonly #unconfirmedRuns = new Map<string, number>();
   #effects: AllocEffect[] = [];
 
@@ -147,6 +147,11 @@ export class AllocMachine {
   recovered(name: string, nowMs: number): readonly AllocEffect[] {
     this.#unconfirmedRuns.delete(name);
     return this.#turn(nowMs, () => this.#collect(name, this.#named(name).recovered(nowMs)));
+  }
+
+  /** Notes that a task has exited, and that its exit status will follow. */
+  expectExit(name: string): void {
+    this.#unconfirmedRuns.set(name, this.#named(name).run);
   }
 
   step(name: string, input: TaskInput, nowMs: number): readonly AllocEffect[] {

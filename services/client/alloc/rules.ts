@@ -1,6 +1,6 @@
 import { drainLimitNsOf, type TaskGroup, type UpdateStrategy } from "#core/model";
-import type { AllocRules } from "#core/runner";
-import type { GroupInJob } from "./contract.ts";
+import { type AllocEffect, type AllocRules, taskSpec, type TaskSpec } from "#core/runner";
+import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 
 export function rulesOf(group: TaskGroup): AllocRules {
   return {
@@ -11,9 +11,23 @@ export function rulesOf(group: TaskGroup): AllocRules {
   };
 }
 
+export function specsOf({ job, group }: GroupInJob, environment: AllocEnvironment): TaskSpec[] {
+  return (group.tasks ?? []).map((task) =>
+    taskSpec(job, group, task, {
+      maxKillTimeoutNs: environment.maxKillTimeoutNs(),
+      defaultKillSignal: environment.drivers.get(task.driver)?.defaultKillSignal ?? "SIGTERM",
+      localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
+    }),
+  );
+}
+
 type HealthRules = Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "healthyDeadlineNs">;
 
 export function healthRulesOf({ allocation, job, group }: GroupInJob): HealthRules | null {
   if (allocation.deploymentId !== "") return group.update;
   return job.type === "service" ? group.migrate : null;
+}
+
+export function isRecovery(effect: AllocEffect): boolean {
+  return effect.kind === "task" && effect.effect.kind === "recover";
 }

@@ -3,13 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { err, type Logger, ok, Prng, Secret } from "#core/base";
-import { Allocation } from "#core/model";
+import { Allocation, type Job, MigrateStrategy, RestartPolicy, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import { defaultArtifactSettings, Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import { NodeDevices } from "#client/device";
-import type { Driver } from "#client/driver/contract";
+import type { Driver, RunWatcher } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
 import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
@@ -177,4 +177,87 @@ test("SIGKILL is repeated until it is delivered", async () => {
   runner.stop(true);
   for (let second = 0; second < 20; second++) await time.pass(1_000);
   expect(kills).toBe(3);
+});
+
+/** A driver whose task has exited, but which says so only later, as happens when the agent was suspended. */
+async function runWithLateExit(time: ManualTime, job: Job) {
+  const watchers: RunWatcher[] = [];
+  const driver: Partial<Driver> = {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: (_, watcher) => Promise.resolve({ ok: true, pid: watchers.push(watcher) }),
+    recover: (_, watcher) => new Promise(() => watchers.push(watcher)),
+    signal: () => Promise.resolve(err("not_found", "the run has ended")),
+    release: () => Promise.resolve(),
+    hasExited: () => true,
+  };
+  // An allocation that begins at the time 0 would seem not to have begun.
+  await time.pass(1_000);
+  const runner = runWith(driver, time, job);
+  await time.pass(1_000);
+  const reportExit = async (code: number): Promise<void> => {
+    watchers.at(-1)?.exited({ code, signal: 0, oomKilled: false });
+    await time.pass(1_000);
+  };
+  return { runner, driver, reportExit };
+}
+
+function jobWith(type: Job["type"], group: Partial<TaskGroup>, task = sampleTask()): Job {
+  const restartPolicy = group.restartPolicy ?? empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  return sampleJob({
+    type,
+    taskGroups: [sampleGroup({ tasks: [{ ...task, restartPolicy }], restartPolicy, ...group })],
+  });
+}
+
+test("max_run_duration does not hide a failure that the driver has yet to report", async () => {
+  const time = new ManualTime();
+  const { runner, reportExit } = await runWithLateExit(time, jobWith("batch", { maxRunDurationNs: 5e9 }));
+  await time.pass(10_000);
+  await reportExit(1);
+  expect(runner.report.status.status).toBe("failed");
+});
+
+test.each([
+  [0, "complete"],
+  [1, "failed"],
+])("a node that gives up batch work keeps the exit code %i that the driver has yet to report", async (code, status) => {
+  const { runner, reportExit } = await runWithLateExit(new ManualTime(), jobWith("batch", {}));
+  runner.giveUp();
+  await reportExit(code);
+  expect(runner.report.status.status).toBe(status);
+});
+
+test("a lost allocation is stopped once the driver has reported the exit of a task that would be restarted", async () => {
+  const job = jobWith("batch", { restartPolicy: empty(RestartPolicy, { attempts: 1, delayNs: 60e9, mode: "fail" }) });
+  const { runner, reportExit } = await runWithLateExit(new ManualTime(), job);
+  runner.giveUp();
+  await reportExit(1);
+  expect(runner.report.status.status).toBe("lost");
+});
+
+test("a schedule does not pause batch work whose end the driver has yet to report", async () => {
+  const time = new ManualTime();
+  await time.pass(3_600_000 - (time.nowMs() % 3_600_000));
+  const task = sampleTask({ schedule: { cron: { start: "0 * * * *", end: "1 *", timezone: "UTC" } } });
+  const { runner, reportExit } = await runWithLateExit(time, jobWith("batch", {}, task));
+  await time.pass(60_000);
+  await reportExit(0);
+  expect(runner.report.status.status).toBe("complete");
+});
+
+test.each(["suspended", "restarted"])("a task that crashed while its agent was %s is not healthy", async (fault) => {
+  const time = new ManualTime();
+  const migrate = empty(MigrateStrategy, {
+    healthCheck: "task_states",
+    minHealthyTimeNs: 5e9,
+    healthyDeadlineNs: 60e9,
+  });
+  const job = jobWith("service", { migrate });
+  const { runner: first, driver, reportExit } = await runWithLateExit(time, job);
+  if (fault === "restarted") first.detach();
+  await time.pass(10_000);
+  const runner = fault === "restarted" ? runWith({ ...driver, hasExited: () => false }, time, job) : first;
+  await reportExit(1);
+  expect(runner.allocation.deploymentStatus?.healthy).toBe(false);
 });

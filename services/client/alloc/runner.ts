@@ -11,7 +11,6 @@ import {
   type PauseState,
   type TaskInput,
   type TaskMachine,
-  taskSpec,
   type TaskSpec,
 } from "#core/runner";
 import type { Driver, TaskAddress } from "#client/driver/contract";
@@ -25,7 +24,7 @@ import { hookList } from "./hooks/list.ts";
 import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
-import { healthRulesOf, rulesOf } from "./rules.ts";
+import { healthRulesOf, isRecovery, rulesOf, specsOf } from "./rules.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
@@ -136,6 +135,10 @@ export class AllocRunner {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
+  get #mayHaveExited(): boolean {
+    return [...this.#tasks.values()].some((task) => task.isUnsure || task.hasUnreportedExit);
+  }
+
   /** Whether the batch work is done. Sidecars, poststart tasks and poststop tasks may still run. */
   get hasFinishedWork(): boolean {
     return hasFinishedWork(this.#inJob(), this.#machine.taskStates());
@@ -174,13 +177,14 @@ export class AllocRunner {
   }
 
   /**
-   * Stops the allocation if the servers no longer want it. Lost batch work may have finished while no agent ran, and a
-   * stop would make it count as interrupted. It is therefore left alone while `isUnsure`; call this again afterwards.
+   * Stops the allocation if the servers no longer want it. Lost batch work may have finished unnoticed, and a stop
+   * would make it count as interrupted. It is left alone until that is known; call this again when `isUnsure` ends.
    * If it has finished, its remaining tasks end as they would have if the node had not been away.
    */
   stopIfUnwanted(): void {
     const { clientStatus, desiredTransition } = this.#allocation;
-    const mayHaveFinished = clientStatus === "lost" && isBatchJob(this.#job) && (this.isUnsure || this.hasFinishedWork);
+    const mayHaveFinished =
+      clientStatus === "lost" && isBatchJob(this.#job) && (this.#mayHaveExited || this.hasFinishedWork);
     if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
@@ -216,7 +220,7 @@ export class AllocRunner {
   giveUp(): void {
     this.#allocation = { ...this.#allocation, clientStatus: "lost" };
     this.#store.writeAllocation(this.#allocation);
-    if (this.isUnsure) this.stopIfUnwanted();
+    if (this.#mayHaveExited) this.stopIfUnwanted();
     else this.stop(false);
   }
 
@@ -274,7 +278,7 @@ export class AllocRunner {
     if (machine.beganAtMs === 0) return;
     const nowMs = this.#nowMs;
     const isDue = machine.behindSchedule(nowMs).length > 0;
-    if (isDue) return this.#transition(() => machine.followSchedules(this.#nowMs));
+    if (isDue && !this.#mayHaveExited) return this.#transition(() => machine.followSchedules(this.#nowMs));
     if ([...machine.tasks].some(({ spec, isDead }) => spec.hours && !isDead))
       this.#timers.arm("schedules", MINUTE_MS - (nowMs % MINUTE_MS), () => this.#watchSchedules());
     else this.#timers.disarm("schedules");
@@ -346,17 +350,12 @@ export class AllocRunner {
   }
 
   #specs(): TaskSpec[] {
-    return (this.#group.tasks ?? []).map((task) =>
-      taskSpec(this.#job, this.#group, task, {
-        maxKillTimeoutNs: this.#environment.maxKillTimeoutNs(),
-        defaultKillSignal: this.#environment.drivers.get(task.driver)?.defaultKillSignal ?? "SIGTERM",
-        localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
-      }),
-    );
+    return specsOf(this.#inJob(), this.#environment);
   }
 
   #feed(task: string, input: TaskInput): void {
     this.#transition(() => this.#machine.step(task, input, this.#nowMs));
+    if (input.kind === "exited" && !this.isStopping) this.stopIfUnwanted();
   }
 
   /**
@@ -371,7 +370,7 @@ export class AllocRunner {
     for (let next = this.#transitions.shift(); next !== undefined; next = this.#transitions.shift()) {
       const effects = next();
       this.#followServices(effects);
-      this.#judgeHealth();
+      this.#judgeHealth(effects);
       this.#watchSchedules();
       this.#persist();
       this.#observer.changed(this.report);
@@ -383,8 +382,7 @@ export class AllocRunner {
   }
 
   #followServices(effects: readonly AllocEffect[]): void {
-    const isRecovering = (): boolean =>
-      this.isUnsure || effects.some((each) => each.kind === "task" && each.effect.kind === "recover");
+    const isRecovering = (): boolean => this.isUnsure || effects.some(isRecovery);
     const followed = this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses(), isRecovering);
     if (followed.ok) return;
     const event = events.killingFailed(`The services cannot be registered: ${followed.failure.message}`);
@@ -395,7 +393,7 @@ export class AllocRunner {
    * Decides once whether the allocation is healthy. Its deployment waits for this decision. If the allocation replaces
    * one on a draining node, the drain waits too.
    */
-  #judgeHealth(): void {
+  #judgeHealth(effects: readonly AllocEffect[]): void {
     const { deploymentStatus } = this.#allocation;
     const rules = healthRulesOf(this.#inJob());
     if (rules === null || rules.healthCheck === "manual") return;
@@ -406,6 +404,8 @@ export class AllocRunner {
     const health = judgeHealth(tasks, rules, beganAtMs, (at) => this.#ages.ageMs(at), checks);
     if (health.kind === "undecided")
       return this.#timers.arm("health", health.afterMs, () => this.#transition(() => []));
+    // A task that only seems to run proves nothing. Its exit or its recovery leads to the next judgement.
+    if (health.kind === "healthy" && (this.#mayHaveExited || effects.some(isRecovery))) return;
     this.#timers.disarm("health");
     this.#ages.clear();
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
@@ -439,8 +439,10 @@ export class AllocRunner {
   #carryOut(effect: AllocEffect): void {
     if (effect.kind === "task") return this.#task(effect.task).carryOut(effect.effect);
     if (effect.kind === "disarm") return this.#timers.disarm(effect.timer);
-    const { timer, delayMs } = effect;
-    this.#timers.arm(timer, delayMs, () => this.#transition(() => this.#machine.timer(timer, this.#nowMs)));
+    this.#timers.arm(effect.timer, effect.delayMs, () => {
+      for (const task of this.#tasks.values()) if (task.hasUnreportedExit) this.#machine.expectExit(task.name);
+      this.#transition(() => this.#machine.timer(effect.timer, this.#nowMs));
+    });
   }
 
   #inJob(): GroupInJob {

@@ -85,6 +85,15 @@ export class TaskRunner implements TaskControl {
     return this.#isUnsure;
   }
 
+  /**
+   * Whether the task has exited and its state machine does not know that yet. After the agent was suspended, its timers
+   * and the messages of the servers may be handled before an exit that happened long ago.
+   */
+  get hasUnreportedExit(): boolean {
+    const run = this.#machine.liveRun;
+    return run !== undefined && this.driver.hasExited?.(this.runId(run)) === true;
+  }
+
   get hasStarted(): boolean {
     return (this.#machine.state.startedAtMs ?? 0) > 0;
   }

@@ -5,7 +5,14 @@ import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
-import { isPrivate, runPlaces, supervisorEntry, supervisorPlaces, type SupervisorPlaces } from "./places.ts";
+import {
+  isPrivate,
+  readNumber,
+  runPlaces,
+  supervisorEntry,
+  supervisorPlaces,
+  type SupervisorPlaces,
+} from "./places.ts";
 import {
   type Answer,
   encodeFrame,
@@ -137,6 +144,11 @@ export class SupervisorLink {
   pipesOf(runId: string): { readonly stdout: string; readonly stderr: string } {
     const { stdout, stderr } = runPlaces(this.#places.runs, runId);
     return { stdout, stderr };
+  }
+
+  /** Whether the shell of a run has recorded its exit status. This needs no answer from the supervisor. */
+  hasExited(runId: string): boolean {
+    return readNumber(runPlaces(this.#places.runs, runId).exit) !== undefined;
   }
 
   /** Kills and forgets a run, if it exists. */

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { isSame } from "#client/process";
+import { identify, isSame } from "#client/process";
 import { killStrays, runLastingTask, scriptJob, SplitRegion, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-cut-off-"));
@@ -50,6 +50,25 @@ test("a node that was down reports a finished task before it becomes ready again
   expect(ended?.ModifyIndex).toBeLessThan(node.ModifyIndex);
   await until("the job is done", async () => (await server.call<Row>("/v1/job/once")).Status === "dead");
   expect(runs()).toEqual(["run", "end"]);
+});
+
+test("work that ends after a suspended node was told to stop it does not run again", async () => {
+  const script = `while [ ! -e ${folder}/go-late ]; do sleep 0.1; done; echo $PPID >>${folder}/shells`;
+  const { server, client } = region;
+  await server.call("/v1/jobs", scriptJob("late", script, { type: "batch" }));
+  const statuses = async () => (await server.call<Row[]>("/v1/job/late/allocations")).map((row) => row.ClientStatus);
+  await until("it runs", async () => (await statuses()).includes("running"));
+
+  client.signal("SIGSTOP");
+  await until("it is lost", async () => (await statuses()).includes("lost"));
+  writeFileSync(join(folder, "shells"), "");
+  writeFileSync(join(folder, "go-late"), "");
+  const shell = await until("the task has ended", () => Number(readFileSync(join(folder, "shells"), "utf8")) || false);
+  await until("the supervisor has seen its end", () => identify(shell) === undefined);
+  client.signal("SIGCONT");
+  await until("the node is ready", async () => (await region.node())?.Status === "ready");
+  await until("the job is done", async () => (await server.call<Row>("/v1/job/late")).Status === "dead");
+  expect(await statuses()).toEqual(["complete"]);
 });
 
 test("a node keeps its tasks if its server comes back without its state", async () => {

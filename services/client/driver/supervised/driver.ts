@@ -77,6 +77,10 @@ export abstract class SupervisedDriver implements Driver {
     return ok({ pid: attached.value.pid });
   }
 
+  hasExited(runId: string): boolean {
+    return this.context.supervisor.hasExited(runId);
+  }
+
   /** Sends a signal to a run. If this system does not know the name of the signal, SIGINT is sent, as in Nomad. */
   signal(runId: string, signal: string): Promise<Result<void>> {
     return this.context.supervisor.signal(runId, signalNumber(signal) ?? constants.signals.SIGINT);
