@@ -1,5 +1,5 @@
 import { drainLimitNsOf, type TaskGroup, type UpdateStrategy } from "#core/model";
-import { type AllocEffect, type AllocRules, taskSpec, type TaskSpec } from "#core/runner";
+import { type AllocRules, taskSpec, type TaskSpec } from "#core/runner";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 
 export function rulesOf(group: TaskGroup): AllocRules {
@@ -26,8 +26,4 @@ type HealthRules = Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "he
 export function healthRulesOf({ allocation, job, group }: GroupInJob): HealthRules | null {
   if (allocation.deploymentId !== "") return group.update;
   return job.type === "service" ? group.migrate : null;
-}
-
-export function isRecovery(effect: AllocEffect): boolean {
-  return effect.kind === "task" && effect.effect.kind === "recover";
 }

@@ -189,7 +189,7 @@ async function runWithLateExit(time: ManualTime, job: Job) {
     recover: (_, watcher) => new Promise(() => watchers.push(watcher)),
     signal: () => Promise.resolve(err("not_found", "the run has ended")),
     release: () => Promise.resolve(),
-    hasExited: () => true,
+    exitTimeMs: () => 1,
   };
   // An allocation that begins at the time 0 would seem not to have begun.
   await time.pass(1_000);
@@ -257,7 +257,37 @@ test.each(["suspended", "restarted"])("a task that crashed while its agent was %
   const { runner: first, driver, reportExit } = await runWithLateExit(time, job);
   if (fault === "restarted") first.detach();
   await time.pass(10_000);
-  const runner = fault === "restarted" ? runWith({ ...driver, hasExited: () => false }, time, job) : first;
+  const runner = fault === "restarted" ? runWith({ ...driver, exitTimeMs: () => undefined }, time, job) : first;
   await reportExit(1);
   expect(runner.allocation.deploymentStatus?.healthy).toBe(false);
+});
+
+test.each([
+  { exitTimesMs: [2, 1], status: "complete" },
+  { exitTimesMs: [1, 2], status: "failed" },
+])("the next agent handles the exits of a sidecar and a main task in their order: $status", async (each) => {
+  const time = new ManualTime();
+  const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  const sidecar = sampleTask({ name: "sidecar", lifecycle: { hook: "prestart", sidecar: true }, restartPolicy });
+  const job = jobWith("batch", { tasks: [sidecar, sampleTask()] });
+  const runIds: string[] = [];
+  const driver: Partial<Driver> = {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: ({ runId }) => Promise.resolve({ ok: true, pid: runIds.push(runId) }),
+    signal: () => Promise.resolve(err("not_found", "the run has ended")),
+    release: () => Promise.resolve(),
+  };
+  await time.pass(1_000);
+  const first = runWith(driver, time, job);
+  await time.pass(1_000);
+  first.detach();
+  const recover: Driver["recover"] = (runId, watcher) => {
+    queueMicrotask(() => watcher.exited({ code: runId === runIds[0] ? 1 : 0, signal: 0, oomKilled: false }));
+    return new Promise(() => undefined);
+  };
+  const exitTimeMs = (runId: string) => each.exitTimesMs[runIds.indexOf(runId)];
+  const runner = runWith({ ...driver, recover, exitTimeMs }, time, job);
+  await time.pass(1_000);
+  expect(runner.report.status.status).toBe(each.status);
 });

@@ -24,11 +24,11 @@ import { hookList } from "./hooks/list.ts";
 import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
-import { healthRulesOf, isRecovery, rulesOf, specsOf } from "./rules.ts";
+import { healthRulesOf, rulesOf, specsOf } from "./rules.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
-import { type TaskHost, TaskRunner } from "./task-runner.ts";
+import { earliestExitFirst, isRecovery, type TaskHost, TaskRunner } from "./task-runner.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -172,7 +172,7 @@ export class AllocRunner {
    * allocation is stopped here.
    */
   resume(): void {
-    this.#transition(() => this.#machine.resume(this.#nowMs));
+    this.#transition(() => earliestExitFirst(this.#machine.resume(this.#nowMs), this.#tasks));
     this.stopIfUnwanted();
   }
 

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { assert, failureOf, type Logger } from "#core/base";
 import {
+  type AllocEffect,
   type EventDraft,
   events,
   type Exit,
@@ -90,8 +91,12 @@ export class TaskRunner implements TaskControl {
    * and the messages of the servers may be handled before an exit that happened long ago.
    */
   get hasUnreportedExit(): boolean {
+    return this.unreportedExitTimeMs !== undefined;
+  }
+
+  get unreportedExitTimeMs(): number | undefined {
     const run = this.#machine.liveRun;
-    return run !== undefined && this.driver.hasExited?.(this.runId(run)) === true;
+    return run === undefined ? undefined : this.driver.exitTimeMs?.(this.runId(run));
   }
 
   get hasStarted(): boolean {
@@ -385,6 +390,23 @@ export class TaskRunner implements TaskControl {
     assert(task, () => `no task ${this.name}`);
     return { ...of, task };
   }
+}
+
+export function isRecovery(effect: AllocEffect): boolean {
+  return effect.kind === "task" && effect.effect.kind === "recover";
+}
+
+/**
+ * Orders the recoveries of tasks by the times of their exits. Otherwise a sidecar that was ended after the main tasks had
+ * finished could fail the allocation, and its work would run again.
+ */
+export function earliestExitFirst(
+  effects: readonly AllocEffect[],
+  tasks: ReadonlyMap<string, TaskRunner>,
+): AllocEffect[] {
+  const timeOf = (effect: AllocEffect): number =>
+    (effect.kind === "task" ? tasks.get(effect.task)?.unreportedExitTimeMs : undefined) ?? Number.MAX_SAFE_INTEGER;
+  return effects.toSorted((one, other) => timeOf(one) - timeOf(other));
 }
 
 function lostMessage(names: readonly string[]): string {

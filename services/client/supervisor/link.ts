@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";
 import { constants } from "node:os";
 import { dirname } from "node:path";
@@ -146,9 +146,10 @@ export class SupervisorLink {
     return { stdout, stderr };
   }
 
-  /** Whether the shell of a run has recorded its exit status. This needs no answer from the supervisor. */
-  hasExited(runId: string): boolean {
-    return readNumber(runPlaces(this.#places.runs, runId).exit) !== undefined;
+  /** The time at which the shell of a run has recorded its exit status. This needs no answer from the supervisor. */
+  exitTimeMs(runId: string): number | undefined {
+    const { exit } = runPlaces(this.#places.runs, runId);
+    return readNumber(exit) === undefined ? undefined : statSync(exit, { throwIfNoEntry: false })?.mtimeMs;
   }
 
   /** Kills and forgets a run, if it exists. */

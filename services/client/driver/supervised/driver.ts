@@ -77,8 +77,8 @@ export abstract class SupervisedDriver implements Driver {
     return ok({ pid: attached.value.pid });
   }
 
-  hasExited(runId: string): boolean {
-    return this.context.supervisor.hasExited(runId);
+  exitTimeMs(runId: string): number | undefined {
+    return this.context.supervisor.exitTimeMs(runId);
   }
 
   /** Sends a signal to a run. If this system does not know the name of the signal, SIGINT is sent, as in Nomad. */
