@@ -1,13 +1,15 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { type Logger, ok, Secret } from "#core/base";
+import { type Logger, ok, Prng, Secret } from "#core/base";
 import { NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
+import { ManualTime } from "#test/clients";
 import { sampleJob } from "#test/models";
 import type { ByteStream } from "./byte-stream.ts";
 import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";
+import { NodeStreams } from "./node-streams.ts";
 import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 /** A fake of the server's end of a node's stream. `answers` holds what was sent to the node. */
@@ -94,4 +96,28 @@ test("allocations that a node does not read cannot fill the server's memory", as
   for (let index = 1; index <= 100; index++)
     push?.({ index, isFull: true, regionId: "", changed: [{ job, allocation }], removed: [] });
   expect(wire.writableLength).toBeLessThan(40);
+});
+
+test.each([
+  [499, 2],
+  [500, 1],
+])("a server with %i nodes has given %i answers before the time for a group of heartbeats", async (count, answers) => {
+  const timers = new ManualTime();
+  const nodes: Partial<NodesPort> = {
+    watch: async () => ok({ [Symbol.dispose]: () => undefined }),
+    heartbeat: async () => ok({ heartbeatTtlMs: 1 }),
+  };
+  const streams = new NodeStreams({ nodes, region: "global", timers, random: new Prng(1) } as never);
+  const wires = Array.from({ length: count }, () => new Wire());
+  for (const [number, wire] of wires.entries()) {
+    streams.accept(wire as unknown as ByteStream);
+    wire.call(1, { watch: { ...credentials, nodeId: String(number) } });
+  }
+  await expect.poll(() => wires.every((wire) => wire.answers.length === 1)).toBe(true);
+  const [first] = wires as [Wire];
+  first.call(2, { heartbeat: { credentials, status: "ready" } });
+  await timers.pass(99);
+  expect(first.answers).toHaveLength(answers);
+  await timers.pass(1);
+  expect(first.answers[1]).toMatchObject({ callId: 2, lease: { heartbeatTtlMs: 1 } });
 });

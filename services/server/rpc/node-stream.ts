@@ -39,6 +39,8 @@ export interface NodeStreamOptions {
   readonly servers?: () => readonly string[] | undefined;
   readonly region: string;
   readonly logger: Logger;
+  /** Resolves when a heartbeat may be handled. It returns undefined if the heartbeat need not wait. */
+  readonly heartbeatTurn?: () => Promise<void> | undefined;
 }
 
 /** The server's side of a node's stream. */
@@ -131,6 +133,8 @@ export class NodeStream {
   }
 
   async #answer(up: NodeUp): Promise<Partial<NodeDown>> {
+    const turn = up.heartbeat && this.#options.heartbeatTurn?.();
+    if (turn) await turn;
     const refused = this.#mismatch(up);
     if (refused) return { failure: toWireFailure(refused) };
     if (up.sign) {

@@ -5,6 +5,10 @@ import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
 
+/** With this many nodes, a server answers heartbeats in groups, because warm processor caches make each much cheaper. */
+const GROUPED_NODES_MIN = 500;
+const GROUP_MS = 100;
+
 export interface NodeStreamsOptions extends NodeStreamOptions {
   readonly timers: Timers;
   readonly random: Random;
@@ -15,9 +19,10 @@ export class NodeStreams {
   readonly #options: NodeStreamsOptions;
   readonly #byNode = new Map<string, NodeStream>();
   readonly #calls: NodeCalls;
+  #heartbeatTurn: Promise<void> | undefined;
 
   constructor(options: NodeStreamsOptions) {
-    this.#options = options;
+    this.#options = { ...options, heartbeatTurn: () => this.#nextHeartbeatTurn() };
     this.#calls = new NodeCalls(options);
   }
 
@@ -48,6 +53,16 @@ export class NodeStreams {
         err("no_path", "No path to node", { hint: `node ${nodeId} is not connected: see \`drover node status\`` }),
       );
     return this.#calls.ask((open) => stream.ask(open), nodeRequest, { signal, ended: stream.ended });
+  }
+
+  #nextHeartbeatTurn(): Promise<void> | undefined {
+    if (this.#byNode.size < GROUPED_NODES_MIN) return undefined;
+    return (this.#heartbeatTurn ??= new Promise((resolve) => {
+      this.#options.timers.after(GROUP_MS, () => {
+        this.#heartbeatTurn = undefined;
+        resolve();
+      });
+    }));
   }
 
   /**
