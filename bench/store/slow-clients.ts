@@ -7,7 +7,7 @@ import { MeasuredServer } from "./measured-server.ts";
 
 const CLIENTS = 10_000;
 /** Some clients are always between two connections, because the server has just cut them off. */
-const SPARE_CLIENTS = 1000;
+const SPARE_CLIENTS = 2000;
 /** With their metadata, these jobs make a list of 8 MB, which does not fit into the buffers of a connection. */
 const LARGE_JOBS = 160;
 const META_LENGTH = 50_000;
