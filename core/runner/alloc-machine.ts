@@ -120,10 +120,17 @@ export class AllocMachine {
     };
   }
 
-  /** Uses the changed settings of a job that was updated in place. */
-  update(specs: readonly TaskSpec[], rules: AllocRules): void {
+  /** Uses the changed settings of a job that was updated in place. A new maximum duration counts from the beginning. */
+  update(specs: readonly TaskSpec[], rules: AllocRules, nowMs: number): readonly AllocEffect[] {
+    const hasNewLimit = rules.maxRunDurationNs !== this.#rules.maxRunDurationNs;
     this.#rules = rules;
     for (const spec of specs) this.#tasks.get(spec.name)?.update(spec);
+    if (!hasNewLimit || this.#beganAtMs === 0 || this.isDone) return [];
+    this.#isOverdue = false;
+    if (rules.maxRunDurationNs === 0) return [{ kind: "disarm", timer: "max-run" }];
+    this.#effects = [];
+    this.#armMaxRun(nowMs);
+    return this.#effects;
   }
 
   begin(nowMs: number): readonly AllocEffect[] {

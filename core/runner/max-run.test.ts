@@ -42,3 +42,21 @@ test("max_run_duration stops a task that the next agent finds running", () => {
   machine.recovered("main", LATER_MS);
   expect(machine.task("main")?.phase).toBe("killing");
 });
+
+test.each([
+  ["a longer limit counts from the start", 60e9, 3600e9, [{ kind: "arm", timer: "max-run", delayMs: 3_590_000 }]],
+  ["a new limit takes effect", 0, 5e9, [{ kind: "arm", timer: "max-run", delayMs: 0 }]],
+  ["a removed limit ends", 60e9, 0, [{ kind: "disarm", timer: "max-run" }]],
+  ["an unchanged limit keeps its timer", 60e9, 60e9, []],
+])("in an update in place, %s", (_, beforeNs, afterNs, effects) => {
+  const machine = new AllocMachine([main], { shutdownDelayNs: 0, maxRunDurationNs: beforeNs }, new Prng(1), 1);
+  machine.begin(1);
+  expect(machine.update([main], { shutdownDelayNs: 0, maxRunDurationNs: afterNs }, 10_001)).toEqual(effects);
+});
+
+test("a limit that is extended before an overdue task is recovered lets the task continue", () => {
+  const machine = overdue();
+  machine.update([main], { shutdownDelayNs: 0, maxRunDurationNs: 3600e9 }, LATER_MS);
+  machine.recovered("main", LATER_MS);
+  expect(machine.task("main")?.phase).toBe("running");
+});

@@ -196,15 +196,15 @@ export class AllocRunner {
     if (this.#allocation.deploymentStatus?.healthy === null) this.#store.writeAllocation(this.#allocation);
     this.#job = parts.value.job;
     this.#group = groupOnNode(parts.value.group, this.#hooks, this.#environment);
-    this.#machine.update(this.#specs(), rulesOf(this.#group));
+    const effects = this.#machine.update(this.#specs(), rulesOf(this.#group), this.#nowMs);
     // If the allocation now belongs to a deployment, this transition judges its health.
-    if (this.isWanted) this.#transition(() => []);
+    if (this.isWanted) this.#transition(() => effects);
     else this.stopIfUnwanted();
   }
 
   /** Applies a change of the client's `max_kill_timeout`. */
   refresh(): void {
-    this.#machine.update(this.#specs(), rulesOf(this.#group));
+    this.#machine.update(this.#specs(), rulesOf(this.#group), this.#nowMs);
   }
 
   stop(skipShutdownDelay: boolean): void {
