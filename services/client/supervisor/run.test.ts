@@ -1,8 +1,10 @@
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
+import { bootId } from "#client/process";
 import { writeChecked } from "#client/state";
 import { Run } from "./run.ts";
 
@@ -21,3 +23,19 @@ test.each(["all files", "all but the record"])(
     expect(readdirSync(runs)).toEqual([]);
   },
 );
+
+test.each([
+  ["with", { pid: process.pid, start: "earlier" }],
+  ["without", undefined],
+])("a run %s a record of its task does not take over a stranger that has the same pid", async (_, task) => {
+  const runs = mkdtempSync(join(tmpdir(), "drover-runs-"));
+  onTestFinished(() => rmSync(runs, { recursive: true }));
+  const shell = { pid: spawnSync("true").pid, start: "earlier" };
+  writeChecked(join(runs, "a.json"), 1, { runId: "a", boot: bootId(), shell, task, sentSignals: [] });
+  writeFileSync(join(runs, "a.shell"), `${shell.pid}\n`);
+  writeFileSync(join(runs, "a.pid"), `${process.pid}\n`);
+  const run = orThrow(Run.recover(runs, "a", { exited: () => undefined, outputLost: () => undefined }, undefined));
+  expect(run.signal(0).ok).toBe(false);
+  run.check();
+  await expect.poll(() => run.status.exit).toMatchObject({ code: -1, isReboot: false });
+});

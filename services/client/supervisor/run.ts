@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { formatCoreList } from "#core/values";
 import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
-import { bootId, identify, isSame, type ProcessIdentity, sendSignal, sendToGroup } from "#client/process";
+import { bootId, identify, isSame, type ProcessIdentity, processStat, sendSignal, sendToGroup } from "#client/process";
 import { appendChecked, readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
 import { type Mover, Pipe } from "./pipe.ts";
@@ -29,6 +29,8 @@ interface RunRecord {
   readonly runId: string;
   readonly boot: string;
   readonly shell: ProcessIdentity | null;
+  /** The child of the shell. It is missing if the supervisor died during the start, or is from an earlier release. */
+  readonly task?: ProcessIdentity | undefined;
   readonly stdout: OutputRules | null;
   readonly stderr: OutputRules | null;
   /**
@@ -214,6 +216,8 @@ export class Run {
     for (const path of [this.#places.record, this.#places.copy])
       appendChecked(path, RECORD_VERSIONS.current, this.#record);
     const reported = await this.#awaitPid();
+    this.#record = { ...this.#record, task: this.#task };
+    if (this.#task) appendChecked(this.#places.record, RECORD_VERSIONS.current, this.#record);
     return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
 
@@ -278,6 +282,9 @@ export class Run {
     if (this.#record.shell === null && shellPid !== undefined)
       this.#record = { ...this.#record, shell: identify(shellPid) ?? null };
     this.#findTask();
+    // The task may have been killed together with its shell, and its pid may have passed to another process since.
+    if (this.#record.task) this.#task = this.#record.task;
+    else if (isStranger(this.#pid, shellPid)) this.#task = undefined;
   }
 
   /** Finds the process of the task. Its pid is written a moment after the shell was started. */
@@ -357,6 +364,12 @@ export class Run {
   #save(): Result<void> {
     return writeChecked(this.#places.record, RECORD_VERSIONS.current, this.#record);
   }
+}
+
+/** Whether a process is known to be neither a child of the shell nor a member of its process group. */
+function isStranger(pid: number, shellPid: number | undefined): boolean {
+  const stat = processStat(pid);
+  return stat !== undefined && stat.parent !== shellPid && stat.group !== shellPid;
 }
 
 /** Explains a failed spawn. The system reports a problem with the working directory as one with the shell. */
