@@ -116,6 +116,19 @@ function isFinishing(store: Store, slot: number): boolean {
   return hasFinishedWork(version, readAllocation(store, slot).alloc.taskStates);
 }
 
+/**
+ * Whether a batch allocation has done its work, and a stop would not end it any sooner. Only a poststart task that is
+ * no sidecar would be cut short.
+ */
+export function isWindingDown(store: Store, slot: number): boolean {
+  if (!isFinishing(store, slot)) return false;
+  const { taskStates } = readAllocation(store, slot).alloc;
+  return (store.allocations.versionAt(slot).group.tasks ?? []).every(
+    ({ name, lifecycle }) =>
+      lifecycle?.hook !== "poststart" || lifecycle.sidecar || taskStates?.[name]?.state === "dead",
+  );
+}
+
 /** The time since which all main tasks of an allocation have been running. */
 function runningSinceMs(store: Store, slot: number): number {
   const { taskStates } = readAllocation(store, slot).alloc;

@@ -1,5 +1,5 @@
 import { isMigrating, type Store } from "#core/store";
-import { isReplacedWhileAbsent, whereaboutsOf } from "./absence.ts";
+import { isReplacedWhileAbsent, isWindingDown, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
 import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
 
@@ -22,7 +22,8 @@ export class Departures {
 
   #mustMove(slot: number): boolean {
     const place = whereaboutsOf(this.#store, slot, this.#nowMs);
-    if (place === "lost" || isMigrating(this.#store, slot)) return true;
+    if (place === "lost") return true;
+    if (isMigrating(this.#store, slot)) return place === "absent" || !isWindingDown(this.#store, slot);
     return place === "absent" && isReplacedWhileAbsent(this.#store, slot);
   }
 
