@@ -325,3 +325,12 @@ test("a ready node that is not connected is named", () => {
   expect(lines[0]).toBe("The job was last reported as running, but a node is not connected.");
   expect(lines.at(-1)).toContain("Node node-1 of allocation ID counts as ready, but is not connected.");
 });
+
+test("a replacement that waits for its predecessor names it", () => {
+  const book = regionBook([sampleNode(1)], [web("one", 1)]);
+  book.run();
+  book.report("running", book.slots());
+  book.register(web("two", 1));
+  book.run();
+  expect(linesOf(explain(book.store, START_MS)).join("\n")).toContain("It waits until allocation ID has ended there.");
+});

@@ -1,7 +1,7 @@
 import { shortId } from "#core/base";
-import { hasEnded, isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
+import { hasEnded, isParameterized, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
-import { absenceEndMs, dueLaunchMs, isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
+import { absenceEndMs, dueLaunchMs, isBroken, isStopping, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
@@ -222,7 +222,23 @@ function startingWaits({ store, slots }: Situation): JobWait[] {
   const others = starting.length === 1 ? "" : ` In all, ${starting.length} allocations are starting.`;
   const id = shortId(allocations.idAt(first));
   const message = `Allocation ${id} has a place on node ${node?.name ?? "unknown"} but does not run yet.${others}${startObstacleAt(store, first)}`;
+  const predecessor = slots.find((slot) => isAwaitedBy(store, slot, first));
+  if (predecessor !== undefined) {
+    const oldId = shortId(allocations.idAt(predecessor));
+    const remedy = `See which of its tasks still run with \`drover alloc status ${oldId}\`.`;
+    const cause = `It waits until allocation ${oldId} has ended there.`;
+    return [empty(JobWait, { kind: "starting", message: `${message} ${cause}`, remedy })];
+  }
   return [
     empty(JobWait, { kind: "starting", message, remedy: `See how far it is with \`drover alloc status ${id}\`.` }),
   ];
+}
+
+/** Whether the node holds back the allocation `next` until the stopped allocation `slot` has ended. */
+function isAwaitedBy(store: Store, slot: number, next: number): boolean {
+  const { allocations } = store;
+  const { node } = allocations.columns;
+  if (!isStopping(store, slot) || node.get(slot) !== node.get(next)) return false;
+  if (isSystemJob(allocations.jobAt(next))) return allocations.groupAt(slot) === allocations.groupAt(next);
+  return store.controlAt(slot).nextAllocation === allocations.idAt(next);
 }
