@@ -43,7 +43,10 @@ async function follower(leader: "answers" | "is silent" | "refuses" = "answers")
     new Duplex({
       objectMode: true,
       read: () => undefined,
-      write: (bytes, _, done) => void (other().push(bytes), done()),
+      write(bytes, _encoding, done) {
+        other().push(bytes);
+        done();
+      },
     });
   const open = (): Promise<Duplex | undefined> => {
     seen.opened++;
