@@ -117,10 +117,11 @@ async function apiAnswers(): Promise<[string, string][]> {
 
 /** Reads the event stream from its beginning up to now. A newly registered job marks the end. */
 async function streamedEvents(): Promise<string> {
-  const { body } = await fetch(`${servers.region.agent.address}/v1/event/stream?index=1`);
+  // Node cancels the body of a response that has been garbage-collected, so the response itself must be kept.
+  const response = await fetch(`${servers.region.agent.address}/v1/event/stream?index=1`);
   await servers.region.run("last-event", [], {}, "true");
   let text = "";
-  for await (const chunk of body as AsyncIterable<Uint8Array>) {
+  for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
     text += Buffer.from(chunk).toString();
     if (text.includes("last-event")) break;
   }
