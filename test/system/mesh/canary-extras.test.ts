@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { type AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test } from "vitest";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
 import { component, freeTcpPorts, until, Load } from "#test/support";
 import { type Child, MeshWorld } from "./world.ts";
@@ -93,6 +93,7 @@ describe.skipIf(!isPresent)("a canary with optional parts", () => {
     events         = ["waiting", "ended"]
     secret_headers = { Authorization = "env:PATH" }
   }`);
+    onTestFailed(() => void process.stderr.write(running.output));
     await until("it waits before its first step", () => running.output.includes('"waiting"'), 20_000);
 
     // Testers reach the new version while all other requests still go to the stable one.
