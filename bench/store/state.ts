@@ -18,7 +18,8 @@ const PACKED_RECORDS = 200_000;
 const RESTORES = 3;
 const COMPARED_ALLOCATIONS = 1000;
 const VIEWS = 100;
-const VIEW_PAIRS = 9;
+/** Single pairs scatter by 20 percentage points, so many are needed to tell whether the goal is met. */
+const VIEW_PAIRS = 61;
 const JOBS_PER_WRITE_ROUND = 50;
 
 interface PackrPackage {
