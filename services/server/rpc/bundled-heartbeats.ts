@@ -1,8 +1,8 @@
-import { HeartbeatBundle, NODE_STREAM_VERSION, NodeDown, NodeUp } from "#core/rpc";
+import { HeartbeatBundle, NodeDown, NodeUp } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
-import type { NodeStreamOptions } from "./node-stream.ts";
+import { mismatchOf, type NodeStreamOptions, secretOf } from "./node-stream.ts";
 
 const UNANSWERED = new Uint8Array(0);
 
@@ -23,10 +23,10 @@ export function answerBundles(stream: ByteStream, options: NodeStreamOptions): v
 function answer(message: Uint8Array, servers: readonly string[] | null, options: NodeStreamOptions): Uint8Array {
   const up = decodeBinary(NodeUp, message);
   if (!up.ok) return UNANSWERED;
-  const { callId, version, region, heartbeat } = up.value;
-  if (!heartbeat || version > NODE_STREAM_VERSION || region !== options.region) return UNANSWERED;
-  const { nodeId, secretId } = heartbeat.credentials;
-  const heartbeatTtlMs = options.nodes.renew(nodeId, secretId.reveal("authenticate"));
+  const { callId, heartbeat } = up.value;
+  if (!heartbeat || mismatchOf(up.value, options.region)) return UNANSWERED;
+  const { credentials } = heartbeat;
+  const heartbeatTtlMs = options.nodes.renew(credentials.nodeId, secretOf(credentials));
   if (heartbeatTtlMs === undefined) return UNANSWERED;
   return encodeShortLived(NodeDown, empty(NodeDown, { callId, lease: { heartbeatTtlMs, known: null, servers } }));
 }

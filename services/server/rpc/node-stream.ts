@@ -135,7 +135,7 @@ export class NodeStream {
   async #answer(up: NodeUp): Promise<Partial<NodeDown>> {
     const turn = up.heartbeat && this.#options.heartbeatTurn?.();
     if (turn) await turn;
-    const refused = this.#mismatch(up);
+    const refused = mismatchOf(up, this.#options.region);
     if (refused) return { failure: toWireFailure(refused) };
     if (up.sign) {
       const token = await this.#options.identities.sign(up.sign);
@@ -146,25 +146,6 @@ export class NodeStream {
     if (done.value === undefined) return {};
     const { heartbeatTtlMs, known = null } = done.value;
     return { lease: { heartbeatTtlMs, known, servers: this.#options.servers?.() ?? null } };
-  }
-
-  #mismatch({ version, region }: NodeUp): Failure | undefined {
-    const { region: own } = this.#options;
-    const refusal = (message: string, hint: string): Failure => {
-      const refused = err("denied", message, { hint });
-      return refused.failure;
-    };
-    if (version > NODE_STREAM_VERSION)
-      return refusal(
-        `the client uses version ${version} of the node stream, and this server supports up to ${NODE_STREAM_VERSION}`,
-        "upgrade the servers before the clients",
-      );
-    if (region !== own)
-      return refusal(
-        `the client belongs to region ${JSON.stringify(region)}, and this server to ${JSON.stringify(own)}`,
-        "set the same region in both configurations, or name servers of the client's region",
-      );
-    return undefined;
   }
 
   #do(up: NodeUp): Promise<Result<NodeLease | undefined>> {
@@ -221,6 +202,25 @@ export class NodeStream {
   }
 }
 
-function secretOf({ secretId }: NodeCredentials): string {
+/** Returns the reason why a server of the region `own` cannot accept the messages of this client, if there is one. */
+export function mismatchOf({ version, region }: NodeUp, own: string): Failure | undefined {
+  const refusal = (message: string, hint: string): Failure => {
+    const refused = err("denied", message, { hint });
+    return refused.failure;
+  };
+  if (version > NODE_STREAM_VERSION)
+    return refusal(
+      `the client uses version ${version} of the node stream, and this server supports up to ${NODE_STREAM_VERSION}`,
+      "upgrade the servers before the clients",
+    );
+  if (region !== own)
+    return refusal(
+      `the client belongs to region ${JSON.stringify(region)}, and this server to ${JSON.stringify(own)}`,
+      "set the same region in both configurations, or name servers of the client's region",
+    );
+  return undefined;
+}
+
+export function secretOf({ secretId }: NodeCredentials): string {
   return secretId.reveal("authenticate");
 }
