@@ -224,6 +224,8 @@ test("monitor says that its agent has stopped", async () => {
   const watcher = await monitor(follower.address, "");
   const following = run("monitor", "-log-level", "error");
   await readUntil(watcher, /a monitor follows the log level=error/);
+  // The agent logs this line just before it answers the command, so only a later answer shows that it has done both.
+  await call("/v1/status/leader");
   await follower.kill();
   expect(await following).toContain("==> The agent has stopped");
 });
