@@ -89,7 +89,9 @@ test("revert, stop and start keep the values of each region", { timeout: TIMEOUT
   await us.call("/v1/job/greeter/scale", { Count: 2, Target: { Group: "web" } });
   await succeeds(ap, "job stop", "-global", "-detach", "greeter");
   await until("all regions stop", async () => (await jobs()).every(({ Stop }) => Stop));
-  expect(await succeeds(eu, "job why", "-region", "us", "greeter")).toContain("`drover job start -region us greeter`");
+  await until("the allocations in us have ended, and `job why` suggests a start there", async () =>
+    (await succeeds(eu, "job why", "-region", "us", "greeter")).includes("`drover job start -region us greeter`"),
+  );
   await succeeds(eu, "job start", "greeter");
   expect((await eu.run("job start", "-region", "us", "greeter")).out).toContain("job status -region us greeter`");
   expect(await values()).toEqual(["2 Lisbon", "2 somewhere", "1 somewhere"]);
