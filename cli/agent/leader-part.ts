@@ -2,7 +2,7 @@ import { noLeader, type Result } from "#core/base";
 import type { ChangeSet, Store } from "#core/store";
 import type { Telemetry } from "#core/telemetry";
 import type { Consensus } from "#server/consensus";
-import { defaultGarbageRules, Leader, type LeaderOptions } from "#server/leader";
+import { defaultGarbageRules, Leader, type LeaderOptions, SilenceWitness } from "#server/leader";
 import { SchedulingMeter, TraceLinks } from "#server/telemetry";
 import { PlanApplier, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
@@ -37,12 +37,15 @@ export class LeaderPart {
   readonly #options: LeaderOptions;
   readonly #log: Log;
   readonly #ports: Ports;
+  readonly #witness: SilenceWitness;
   #term: Term | undefined;
 
   constructor(settings: AgentOptions["settings"], log: Log, ports: Ports) {
     this.#options = leaderOptions(settings);
     this.#log = log;
     this.#ports = ports;
+    this.#witness = new SilenceWitness(ports.clock);
+    this.loaded();
     this.schedulers = new Schedulers(ports);
     this.traceLinks = ports.telemetry?.tracer && new TraceLinks(ports.telemetry.tracer);
     ports.telemetry?.metrics.addCollector(() => this.#term?.meter?.gauges() ?? []);
@@ -60,8 +63,14 @@ export class LeaderPart {
     this.#term?.leader.lead(true);
   }
 
+  /** Must be called when a snapshot has replaced the state. */
+  loaded(): void {
+    this.#witness.loaded(this.#log.store);
+  }
+
   /** Passes on the changes of an applied entry. Must be called before anything else looks at the resources of nodes. */
   changed(changes: ChangeSet): void {
+    this.#witness.changed(this.#log.store, changes);
     this.#term?.applier.applied(changes);
     this.#term?.meter?.changed(changes);
     this.#term?.leader.changed(changes);
@@ -84,7 +93,7 @@ export class LeaderPart {
     const nextTurn = (): Promise<void> => new Promise(afterInput);
     const leaderPorts = { store, propose, workReady, nextTurn, clock, timers, random, logger: logger.child("leader") };
     const term: Term = {
-      leader: new Leader(leaderPorts, this.#options),
+      leader: new Leader({ ...leaderPorts, witness: this.#witness }, this.#options),
       applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),
       meter: telemetry && new SchedulingMeter(telemetry, this.traceLinks, state),
     };

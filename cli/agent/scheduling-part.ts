@@ -54,7 +54,10 @@ export function openScheduling(
     watches.notify(changes, consensus.store);
     nodes.changed(changes);
   });
-  consensus.onRestored(() => watches.notifyAll());
+  consensus.onRestored(() => {
+    leader.loaded();
+    watches.notifyAll();
+  });
   consensus.onLeadership((leadership) => leader.lead(leadership.isEstablished));
   return { leader, route, nodes, watches, evaluationsOfNode };
 }

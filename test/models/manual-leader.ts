@@ -2,7 +2,7 @@ import { err, type Logger, ok, Prng, type Result } from "#core/base";
 import { type Command, encodeCommand, type Outcome, StateMachine } from "#core/fsm";
 import type { Evaluation } from "#core/model";
 import { Store } from "#core/store";
-import { Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
+import { Leader, type LeaderOptions, type NodeChange, nodeEvaluations, SilenceWitness } from "#server/leader";
 import { NodeChanges, Nodes } from "#server/nodes";
 import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
 import { soundPlan } from "./plan-checker.ts";
@@ -32,6 +32,7 @@ export class ManualLeader {
   readonly clock = new ManualTime();
   readonly random = new Prng(5);
   readonly logged: string[] = [];
+  readonly witness = new SilenceWitness(this.clock);
   readonly leader: Leader;
   readonly nodes: Nodes;
   readonly nodeChanges: NodeChanges;
@@ -45,11 +46,11 @@ export class ManualLeader {
 
   constructor(workers = 1) {
     const logger: Logger = { log: (_level, message) => void this.logged.push(message), child: () => logger };
-    const { clock, random } = this;
+    const { clock, random, witness } = this;
     const common = { store: () => this.store, propose: (command: Command) => this.propose(command), clock, random };
     const workReady = (): void => this.#workers.forEach((worker) => worker.wake());
     const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-    this.leader = new Leader({ ...common, workReady, nextTurn, timers: clock, logger }, options);
+    this.leader = new Leader({ ...common, workReady, nextTurn, witness, timers: clock, logger }, options);
     this.#applier = new PlanApplier({ ...common, logger });
     const ports: WorkerPorts = {
       ...common,
@@ -116,6 +117,7 @@ export class ManualLeader {
     const index = ++this.#index;
     const context = { timeMs: this.clock.nowMs(), seed: 1, requestId: "" };
     const { changes, outcome } = this.#machine.apply(index, encodeCommand(command, context));
+    this.witness.changed(this.store, changes);
     this.#applier.applied(changes);
     this.leader.changed(changes);
     this.nodes.changed(changes);

@@ -2,7 +2,8 @@ import type { Clock, Logger, Result } from "#core/base";
 import { type Command, PlanResult } from "#core/fsm";
 import { hasEnded, type Node } from "#core/model";
 import { empty } from "#core/schema";
-import { absenceRules, isExclusive, type Store } from "#core/store";
+import { absenceEndMs, absenceRules, isExclusive, type Store } from "#core/store";
+import type { SilenceWitness } from "./silence-witness.ts";
 
 /** A larger step of the wall clock counts as a jump. A node is silent for longer before its waiting time begins. */
 export const STEP_MAX_MS = 5000;
@@ -10,18 +11,27 @@ export const STEP_MAX_MS = 5000;
 interface AbsenceDatesPorts {
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<unknown>>;
+  readonly witness: SilenceWitness;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
+/** The reasons to begin a wait again. Only the waits of `stop_on_client_after` need a witness. */
+const CAUSES = {
+  jump: "the clock has jumped",
+  unwitnessed: "this server cannot confirm how much time has passed",
+} as const;
+type Cause = keyof typeof CAUSES;
+
 /**
  * Begins the waiting times of `disconnect` blocks again when the wall clock jumps. The state records when they began,
  * so a jump forward would replace tasks that still run, and a jump back would delay their replacement by its length.
+ * A change of leader can have the same effects, because the clocks of the servers may differ.
  */
 export class AbsenceDates {
   readonly #ports: AbsenceDatesPorts;
-  /** The ids of the silent nodes whose waiting times began before the jump. */
-  #misdated: Set<string>;
+  /** The silent nodes whose recorded times cannot be trusted, by id. */
+  #misdated: Map<string, Cause>;
   #clockAheadMs: number;
   #isWriting = false;
 
@@ -29,14 +39,17 @@ export class AbsenceDates {
     const { clock } = ports;
     this.#ports = ports;
     this.#clockAheadMs = clock.nowMs() - clock.monotonicMs();
-    this.#misdated = this.#awaitedNodes((node) => node.statusUpdatedAt * 1000 > clock.nowMs() + STEP_MAX_MS);
+    this.#misdated = this.#awaitedNodes(({ id, statusUpdatedAt }, slots) => {
+      if (statusUpdatedAt * 1000 > clock.nowMs() + STEP_MAX_MS) return "jump";
+      return slots.some((slot) => this.#mayEndEarly(id, slot)) ? "unwitnessed" : undefined;
+    });
   }
 
   /** Looks at the clock, and returns whether the recorded times can be trusted. Until then, no wait may be ended. */
   areValid(): boolean {
     const { clock } = this.#ports;
     const clockAheadMs = clock.nowMs() - clock.monotonicMs();
-    if (Math.abs(clockAheadMs - this.#clockAheadMs) > STEP_MAX_MS) this.#misdated = this.#awaitedNodes(() => true);
+    if (Math.abs(clockAheadMs - this.#clockAheadMs) > STEP_MAX_MS) this.#misdated = this.#awaitedNodes(() => "jump");
     this.#clockAheadMs = clockAheadMs;
     return this.#misdated.size === 0;
   }
@@ -45,26 +58,43 @@ export class AbsenceDates {
   async correct(): Promise<void> {
     if (this.#isWriting || this.areValid()) return;
     this.#isWriting = true;
-    // Another jump during the writes replaces the set, so that all nodes are corrected once more.
+    // Another jump during the writes replaces the map, so that all nodes are corrected once more.
     const misdated = this.#misdated;
-    await Promise.all(Array.from(misdated, async (id) => (await this.#beginAgain(id)) && misdated.delete(id)));
+    await Promise.all(
+      Array.from(misdated, async ([id, cause]) => (await this.#beginAgain(id, cause)) && misdated.delete(id)),
+    );
     this.#isWriting = false;
   }
 
-  #awaitedNodes(isMeant: (node: Node) => boolean): Set<string> {
+  #awaitedNodes(causeOf: (node: Node, slots: readonly number[]) => Cause | undefined): Map<string, Cause> {
     const store = this.#ports.store();
-    const nodes = [...store.nodes.values()].filter((node) => isSilent(node) && isMeant(node));
-    return new Set(nodes.map(({ id }) => id).filter((id) => waitingOn(store, id).length > 0));
+    const causes = new Map<string, Cause>();
+    for (const node of store.nodes.values()) {
+      const slots = isSilent(node) ? waitingOn(store, node.id) : [];
+      const cause = slots.length > 0 ? causeOf(node, slots) : undefined;
+      if (cause) causes.set(node.id, cause);
+    }
+    return causes;
+  }
+
+  /** Whether the wall clock would end the wait for an exclusive allocation before this server has witnessed all of it. */
+  #mayEndEarly(nodeId: string, slot: number): boolean {
+    const { clock, witness } = this.#ports;
+    const [store, nowMs] = [this.#ports.store(), clock.nowMs()];
+    if (!isExclusive(store, slot)) return false;
+    const limitMs = absenceRules(store.allocations.versionAt(slot).group)?.limitMs ?? 0;
+    const leftMs = Math.max(0, (absenceEndMs(store, slot, nowMs) ?? 0) - nowMs);
+    return witness.witnessedMs(nodeId) + leftMs + STEP_MAX_MS < limitMs;
   }
 
   /** Repeats the entries that began the waits for a node. Returns false if they could not be written. */
-  async #beginAgain(nodeId: string): Promise<boolean> {
+  async #beginAgain(nodeId: string, cause: Cause): Promise<boolean> {
     const { propose, logger } = this.#ports;
     const store = this.#ports.store();
     const node = store.nodes.get(nodeId);
     if (!node || !isSilent(node)) return true;
     const unknown = waitingOn(store, nodeId).filter(
-      (slot) => store.allocations.clientAt(slot) === "unknown" && !isExclusive(store, slot),
+      (slot) => cause === "jump" && store.allocations.clientAt(slot) === "unknown" && !isExclusive(store, slot),
     );
     const payload = { nodeId, status: node.status, event: null, evaluations: [], evaluatedIndex: 0 };
     const written = await Promise.all([
@@ -72,7 +102,7 @@ export class AbsenceDates {
       propose({ name: "nodeStatusUpdate", payload }),
     ]);
     if (!written.every(({ ok }) => ok)) return false;
-    logger.log("warn", "the clock has jumped, so the wait for a silent node begins again", { nodeId });
+    logger.log("warn", `${CAUSES[cause]}, so the wait for a silent node begins again`, { nodeId });
     return true;
   }
 }

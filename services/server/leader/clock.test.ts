@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { DisconnectStrategy, ReschedulePolicy, UpdateStrategy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
+import { Store } from "#core/store";
 import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
 const MINUTE_MS = 60_000;
@@ -48,6 +49,8 @@ async function fail({ nodes, clock, store }: ManualLeader): Promise<void> {
 }
 
 const statusOf = ({ store }: ManualLeader) => store.latestDeployment("default", "web")?.status;
+const clientStatusOf = ({ store: { allocations } }: ManualLeader) =>
+  allocations.clientAt(allocations.ofJob("default", "web")[0] as number);
 
 describe("after a change of the wall clock, a leader", () => {
   test("replaces an allocation after the usual delay, even if the clock was ahead when it failed", async () => {
@@ -120,9 +123,6 @@ describe.each([
     return server;
   }
 
-  const clientStatusOf = ({ store: { allocations } }: ManualLeader) =>
-    allocations.clientAt(allocations.ofJob("default", "web")[0] as number);
-
   test.each([1, -1])("is lost neither early nor late if the clock jumps (%i day)", async (days) => {
     const server = await silentRegion();
     server.clock.adjust(days * DAY_MS);
@@ -144,5 +144,57 @@ describe.each([
     server.plans = "applied";
     await server.clock.pass(3 * MINUTE_MS);
     expect(clientStatusOf(server)).toBe("lost");
+  });
+});
+
+describe("a new leader that finds a wait of stop_on_client_after", () => {
+  /** A region that has no leader, and whose node has been down for about a minute of a wait of two. */
+  async function leaderless(): Promise<ManualLeader> {
+    const server = await region(2 * DAY_MS, empty(DisconnectStrategy, { stopOnClientAfterNs: 2 * MINUTE_MS * 1e6 }));
+    await server.clock.pass(80_000);
+    server.leader.lead(false);
+    return server;
+  }
+
+  function restart({ witness, store }: ManualLeader): void {
+    witness.loaded(new Store());
+    witness.loaded(store);
+  }
+
+  async function statusAfter(server: ManualLeader, ms: number): Promise<string> {
+    server.leader.lead(true);
+    await server.clock.pass(ms);
+    return clientStatusOf(server);
+  }
+
+  test.each(["was a follower", "has just started"])("begins it again if it %s and its clock is ahead", async (past) => {
+    const server = await leaderless();
+    server.clock.adjust(DAY_MS);
+    if (past === "has just started") restart(server);
+    expect(await statusAfter(server, 2 * MINUTE_MS)).toBe("unknown");
+    expect(await statusAfter(server, 10_000)).toBe("lost");
+  });
+
+  test("continues it if its clock agrees with what it has witnessed, even after it has loaded a snapshot", async () => {
+    const server = await leaderless();
+    server.witness.loaded(server.store);
+    expect(await statusAfter(server, 80_000)).toBe("lost");
+  });
+
+  test("ends it at once if it has witnessed a whole wait since its start, whatever its clock says", async () => {
+    const server = await leaderless();
+    server.clock.adjust(DAY_MS);
+    restart(server);
+    await server.clock.pass(130_000);
+    expect(await statusAfter(server, 1000)).toBe("lost");
+  });
+
+  test("does not count an earlier silence of the same node", async () => {
+    const server = await leaderless();
+    await server.clock.pass(2 * MINUTE_MS);
+    const payload = { nodeId: sampleNode(1).id, event: null, evaluations: [], evaluatedIndex: 0 };
+    await server.propose({ name: "nodeStatusUpdate", payload: { ...payload, status: "down" } });
+    server.clock.adjust(DAY_MS);
+    expect(await statusAfter(server, MINUTE_MS)).toBe("unknown");
   });
 });

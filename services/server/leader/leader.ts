@@ -36,6 +36,7 @@ import { AbsenceDates, STEP_MAX_MS } from "./absence-dates.ts";
 import { collectGarbage, forcedGarbageRules, type GarbagePorts } from "./collect-garbage.ts";
 import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
+import type { SilenceWitness } from "./silence-witness.ts";
 
 const TICK_MS = 250;
 /** If a tick is later than this, the process was suspended or overloaded, and could not receive heartbeats. */
@@ -63,6 +64,7 @@ export interface LeaderOptions {
 export interface LeaderPorts extends GarbagePorts {
   /** Called when there may be an evaluation to process. */
   readonly workReady: () => void;
+  readonly witness: SilenceWitness;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;

@@ -7,3 +7,4 @@ export { defaultGarbageRules } from "./collect-garbage.ts";
 export { proposeWith } from "./evaluation-writes.ts";
 export { Leader, type LeaderOptions } from "./leader.ts";
 export { type NodeChange, nodeEvaluations } from "./node-evaluations.ts";
+export { SilenceWitness } from "./silence-witness.ts";
