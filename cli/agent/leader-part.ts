@@ -4,7 +4,7 @@ import type { Telemetry } from "#core/telemetry";
 import type { Consensus } from "#server/consensus";
 import { defaultGarbageRules, Leader, type LeaderOptions, SilenceWitness } from "#server/leader";
 import { SchedulingMeter, TraceLinks } from "#server/telemetry";
-import { PlanApplier, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
+import { PlanApplier, type PlanApplierPorts, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
 import { trackedJobVersions } from "./job-limits.ts";
@@ -21,7 +21,7 @@ interface Term {
 type Log = Pick<Consensus, "store" | "propose">;
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
   readonly afterInput: (run: () => void) => void;
-  readonly endUnderway?: WorkerPorts["endUnderway"];
+  readonly endUnderway?: PlanApplierPorts["endUnderway"];
   /** Undefined in the simulator, which records no metrics. */
   readonly telemetry?: Telemetry;
 };
@@ -86,7 +86,7 @@ export class LeaderPart {
   }
 
   #newTerm(state: Store): Term {
-    const { clock, timers, random, logger, telemetry, afterInput } = this.#ports;
+    const { clock, timers, random, logger, telemetry, afterInput, endUnderway } = this.#ports;
     const store = (): Store => state;
     const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
     const workReady = (): void => this.schedulers.wake();
@@ -94,7 +94,7 @@ export class LeaderPart {
     const leaderPorts = { store, propose, workReady, nextTurn, clock, timers, random, logger: logger.child("leader") };
     const term: Term = {
       leader: new Leader({ ...leaderPorts, witness: this.#witness }, this.#options),
-      applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),
+      applier: new PlanApplier({ store, propose, endUnderway, random, logger: logger.child("plans") }),
       meter: telemetry && new SchedulingMeter(telemetry, this.traceLinks, state),
     };
     const ports = workerPorts(term, store, this.#ports);
@@ -104,7 +104,7 @@ export class LeaderPart {
 }
 
 function workerPorts({ leader, applier }: Term, store: () => Store, ports: Ports): WorkerPorts {
-  const { clock, random, logger, afterInput, endUnderway } = ports;
+  const { clock, random, logger, afterInput } = ports;
   return {
     store,
     clock,
@@ -112,7 +112,6 @@ function workerPorts({ leader, applier }: Term, store: () => Store, ports: Ports
     logger: logger.child("worker"),
     schedulingLock: new SchedulingLock(),
     nextTurn: () => new Promise(afterInput),
-    endUnderway,
     inFlight: () => applier.inFlight(),
     submit: (plan) => applier.submit(plan),
     dequeue: (types) => leader.dequeue(types),

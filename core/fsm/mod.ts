@@ -11,6 +11,7 @@ export { checkNamespace } from "./apply-namespaces.ts";
 export { withPreserved } from "./apply-jobs.ts";
 export { reactionTo, rolloutBasisOf } from "./apply-rollouts.ts";
 export { RolloutBasis, RolloutName, RolloutPrepare } from "./rollout-commands.ts";
+export { slotsOf } from "./apply-allocations.ts";
 export { checkScale, withCount } from "./apply-scale.ts";
 export { useOfShared } from "./apply-sharing.ts";
 export { hasVolumeNamed, NODE_VOLUMES_MAX, unknownVolume } from "./apply-volumes.ts";

@@ -51,14 +51,13 @@ export class ManualLeader {
     const workReady = (): void => this.#workers.forEach((worker) => worker.wake());
     const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
     this.leader = new Leader({ ...common, workReady, nextTurn, witness, timers: clock, logger }, options);
-    this.#applier = new PlanApplier({ ...common, logger });
+    this.#applier = new PlanApplier({ ...common, logger, endUnderway: (id) => this.nodes.endUnderway(id) });
     const ports: WorkerPorts = {
       ...common,
       logger,
       schedulingLock: new SchedulingLock(),
       nextTurn,
       inFlight: () => this.#applier.inFlight(),
-      endUnderway: (allocId) => this.nodes.endUnderway(allocId),
       submit: (plan) => this.#submit(plan),
       dequeue: (types) => this.leader.dequeue(types),
       holds: (delivery) => this.leader.holds(delivery),
@@ -108,7 +107,7 @@ export class ManualLeader {
    * Submits a plan. It is checked with `soundPlan` only if the state has not changed since the worker began to make it.
    */
   #submit(plan: Parameters<PlanApplier["submit"]>[0]): ReturnType<PlanApplier["submit"]> {
-    const isCurrent = plan.finished[0]?.snapshotIndex === this.store.lastIndex;
+    const isCurrent = plan.snapshotIndex === this.store.lastIndex;
     if (isCurrent) soundPlan(this.store, plan.decision);
     return this.#applier.submit(plan);
   }

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import type { Command } from "#core/fsm";
-import { DisconnectStrategy, type Job, type Task, type TaskGroup } from "#core/model";
+import { DisconnectStrategy, EphemeralDisk, type Job, Resources, type Task, type TaskGroup } from "#core/model";
 import { packReport } from "#core/rpc";
 import { AllocMachine, type AllocSnapshot, type TaskInput, type TaskSpec, taskSpec } from "#core/runner";
 import { empty } from "#core/schema";
@@ -97,9 +97,9 @@ class Region extends ManualLeader {
     this.#startDue();
   }
 
-  async report(): Promise<void> {
+  async report(position = 0): Promise<void> {
     const { status: clientStatus, description: clientDescription } = this.#machine.status();
-    const id = this.store.allocations.idAt(this.#slots[0] as number);
+    const id = this.store.allocations.idAt(this.#slots[position] as number);
     const news = { id, clientStatus, clientDescription, deploymentStatus: null, networkStatus: null };
     const report = packReport({ ...news, taskStates: this.#machine.taskStates() });
     const written = this.nodes.report(sampleNode(1).id, "s", [report]);
@@ -206,6 +206,13 @@ class SlowRegion extends Region {
     if (this.isSlow) await new Promise<void>((resolve) => this.waiting.push(resolve));
     return super.propose(command);
   }
+
+  async applyAll(): Promise<void> {
+    while (this.waiting.length > 0) {
+      this.waiting.shift()?.();
+      await this.clock.pass(100);
+    }
+  }
 }
 
 test("work runs once if its end waits for the log behind the entry that marks its node as down", async () => {
@@ -216,10 +223,24 @@ test("work runs once if its end waits for the log behind the entry that marks it
   region.exit("main");
   const reported = region.report();
   await region.clock.pass(100);
-  while (region.waiting.length > 0) {
-    region.waiting.shift()?.();
-    await region.clock.pass(100);
-  }
+  await region.applyAll();
   await reported;
   expect(region.statuses).toEqual(["run complete"]);
+});
+
+test("work runs once if it ends while the earlier entries of a large plan wait for the log", async () => {
+  const count = 260;
+  const tasks = [{ ...main, resources: empty(Resources, { cpu: 1, memoryMb: 10 }) }];
+  const region = new SlowRegion("batch", { count, tasks, ephemeralDisk: empty(EphemeralDisk, { sizeMb: 1 }) });
+  await region.start();
+  region.isSlow = true;
+  await region.loseNode();
+  region.waiting.shift()?.();
+  await region.clock.pass(100);
+  region.exit("main");
+  const reported = region.report(count - 1);
+  await region.clock.pass(100);
+  await region.applyAll();
+  await reported;
+  expect(region.statuses).toEqual([...Array<string>(count - 1).fill("stop lost"), "run complete"]);
 });

@@ -3,7 +3,7 @@
  * check.
  */
 export { inTurns } from "./in-turns.ts";
-export { PlanApplier } from "./plan-applier.ts";
+export { PlanApplier, type PlanApplierPorts } from "./plan-applier.ts";
 export { Schedulers } from "./schedulers.ts";
 export { SliceQueue } from "./slice-queue.ts";
 export { SchedulingLock } from "./scheduling-lock.ts";

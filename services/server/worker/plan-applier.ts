@@ -1,7 +1,7 @@
 import type { Logger, Random, Result } from "#core/base";
 import { ok } from "#core/base";
-import type { Command, Outcome, PlanResult } from "#core/fsm";
-import type { Evaluation } from "#core/model";
+import { type Command, type Outcome, type PlanResult, slotsOf } from "#core/fsm";
+import { type Evaluation, hasEnded } from "#core/model";
 import { planEntries, type PlanVerdict } from "#core/pipeline";
 import { type Decision, pendingCharge } from "#core/scheduler";
 import { type ChangeSet, type Charge, type QuotaAccount, type Store, type Usage, UsageChanges } from "#core/store";
@@ -9,6 +9,8 @@ import { type ChangeSet, type Charge, type QuotaAccount, type Store, type Usage,
 export interface PlanApplierPorts {
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<{ readonly outcome: Outcome }>>;
+  /** Returns the write of a report that an allocation has ended, if one is under way. */
+  readonly endUnderway?: ((allocId: string) => Promise<unknown> | undefined) | undefined;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -23,11 +25,13 @@ export interface SubmittedPlan {
   /** The result of the plan check. No other plan may have been submitted since the check began. */
   readonly verdict: PlanVerdict;
   readonly finished: readonly Evaluation[];
+  /** The index of the state when the scheduler began. */
+  readonly snapshotIndex: number;
 }
 
 /**
  * The result of a plan. "complete": the whole plan and its evaluations are written. "progress": a part of it is
- * written. "stuck": no placement fitted.
+ * written, or a report has made it obsolete. "stuck": no placement fitted.
  */
 export type PlanOutcome = "complete" | "progress" | "stuck";
 
@@ -60,7 +64,13 @@ export class PlanApplier {
    * Writes the part of a plan that still fits. If that is the whole plan, the last entry also contains the finished
    * evaluations.
    */
-  async submit({ evaluation, decision, verdict, finished }: SubmittedPlan): Promise<Result<PlanOutcome>> {
+  async submit({
+    evaluation,
+    decision,
+    verdict,
+    finished,
+    snapshotIndex,
+  }: SubmittedPlan): Promise<Result<PlanOutcome>> {
     const store = this.#ports.store();
     const { accepted, taken, refused } = verdict;
     if (verdict.exceededQuota !== undefined) return ok("stuck");
@@ -71,8 +81,9 @@ export class PlanApplier {
     );
     this.#plans.set(evaluation.id, plan);
     try {
-      const late = await this.#write(plan, entries, refused.size === 0 ? finished : []);
+      const late = await this.#write(plan, entries, refused.size === 0 ? finished : [], snapshotIndex);
       if (!late.ok) return late;
+      if (late.value === "obsolete") return ok("progress");
       if (refused.size === 0 && late.value === 0) return ok("complete");
       return ok(taken.length > late.value ? "progress" : "stuck");
     } finally {
@@ -98,11 +109,14 @@ export class PlanApplier {
     plan: PlanInFlight,
     entries: Iterator<PlanResult>,
     finished: readonly Evaluation[],
-  ): Promise<Result<number>> {
+    snapshotIndex: number,
+  ): Promise<Result<number | "obsolete">> {
     let late = 0;
     let entry = entries.next();
     const isEmpty = entry.done;
     while (!entry.done) {
+      const ends = this.#overlookedEnds(entry.value, snapshotIndex);
+      if (ends.length > 0) return Promise.all(ends).then(() => ok("obsolete"));
       plan.write(entry.value);
       const following = entries.next();
       const evaluations = following.done && late === 0 ? finished : [];
@@ -115,6 +129,22 @@ export class PlanApplier {
     if (!isEmpty || finished.length === 0) return ok(late);
     const written = await this.#ports.propose({ name: "evaluationUpdate", payload: { evaluations: finished } });
     return written.ok ? ok(0) : written;
+  }
+
+  /**
+   * Finds the reports of ends that would enter the log ahead of an entry that marks the same allocations as lost or
+   * unknown. The entry would replace their outcome, and finished work would run again, so the rest of the plan must be
+   * made anew once they are written.
+   */
+  #overlookedEnds({ stopped }: PlanResult, snapshotIndex: number): Promise<unknown>[] {
+    const store = this.#ports.store();
+    const { allocations } = store;
+    const slots = (stopped ?? []).flatMap(({ ids, clientStatus }) => (clientStatus ? slotsOf(store, ids) : []));
+    return slots.flatMap((slot) => {
+      const isWritten =
+        hasEnded(allocations.clientAt(slot)) && allocations.columns.modifyIndex.get(slot) > snapshotIndex;
+      return isWritten ? Promise.resolve() : (this.#ports.endUnderway?.(allocations.idAt(slot)) ?? []);
+    });
   }
 
   #logRefusals(evaluation: Evaluation, refused: ReadonlyMap<number, string>): void {

@@ -1,5 +1,5 @@
-import { type Clock, type Logger, ok, type Random, type Result, uuidFrom } from "#core/base";
-import { type Evaluation, hasEnded } from "#core/model";
+import { type Clock, type Logger, type Random, type Result, uuidFrom } from "#core/base";
+import type { Evaluation } from "#core/model";
 import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
 import type { Store, UsageChanges } from "#core/store";
@@ -25,8 +25,6 @@ export interface WorkerPorts {
   readonly nack: (delivery: Delivery) => void;
   readonly inFlight: () => UsageChanges;
   readonly submit: (plan: SubmittedPlan) => Promise<Result<PlanOutcome>>;
-  /** Returns the write of a report that an allocation has ended, if one is under way. */
-  readonly endUnderway?: ((allocId: string) => Promise<unknown> | undefined) | undefined;
   /** Called when a worker begins to schedule an evaluation, and when it begins to check the plan. */
   readonly stepBegan?: (evaluation: Evaluation, step: "schedule" | "check") => void;
   /** All workers of a server share this lock. */
@@ -94,14 +92,8 @@ export class Worker {
       const snapshotIndex = this.#ports.store().lastIndex;
       await this.#ports.nextTurn();
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
-      const ends = this.#overlookedEnds(decision, snapshotIndex);
-      if (ends.length > 0) {
-        guard[Symbol.dispose]();
-        await Promise.all(ends);
-        return ok("progress");
-      }
       const finished = this.#finished(evaluation, decision, snapshotIndex);
-      const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
+      const submitted = this.#ports.submit({ evaluation, decision, verdict, finished, snapshotIndex });
       const { id: evalId, namespace, jobId, triggeredBy } = evaluation;
       const counts = { placed: verdict.accepted.length, unplacedGroups: decision.failures.size };
       this.#ports.logger.log("debug", "a plan is submitted", { evalId, namespace, jobId, triggeredBy, ...counts });
@@ -122,20 +114,6 @@ export class Worker {
     stepBegan?.(evaluation, "check");
     yield;
     return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
-  }
-
-  /**
-   * Finds the reports of ends that would enter the log ahead of a plan that marks the same allocations as lost. The plan
-   * would replace their outcome, and finished work would run again, so it must be made anew once they are written.
-   */
-  #overlookedEnds({ stopped }: Decision, snapshotIndex: number): Promise<unknown>[] {
-    const { allocations } = this.#ports.store();
-    return stopped.flatMap(({ slot, clientStatus }) => {
-      if (clientStatus !== "lost") return [];
-      const isWritten =
-        hasEnded(allocations.clientAt(slot)) && allocations.columns.modifyIndex.get(slot) > snapshotIndex;
-      return isWritten ? Promise.resolve() : (this.#ports.endUnderway?.(allocations.idAt(slot)) ?? []);
-    });
   }
 
   #failed(evaluation: Evaluation, reason: string): false {
@@ -195,7 +173,8 @@ export class Worker {
       modifyTimeMs: nowMs,
     };
     const verdict = { accepted: [], taken: [], refused: new Map<number, string>() };
-    return (await submit({ evaluation, decision: NOTHING, verdict, finished: [failed, retry] })).ok;
+    const { snapshotIndex } = retry;
+    return (await submit({ evaluation, decision: NOTHING, verdict, finished: [failed, retry], snapshotIndex })).ok;
   }
 }
 
