@@ -2,15 +2,23 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import type { Command } from "#core/fsm";
-import { DisconnectStrategy, EphemeralDisk, type Job, Resources, type Task, type TaskGroup } from "#core/model";
+import {
+  DisconnectStrategy,
+  EphemeralDisk,
+  type Job,
+  ReschedulePolicy,
+  Resources,
+  RestartPolicy,
+  type Task,
+  type TaskGroup,
+} from "#core/model";
 import { packReport } from "#core/rpc";
-import { AllocMachine, type AllocSnapshot, type TaskInput, type TaskSpec, taskSpec } from "#core/runner";
+import { AllocMachine, type AllocSnapshot, type TaskSpec, taskSpec } from "#core/runner";
 import { empty } from "#core/schema";
 import { ManualLeader, sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const LIMITS = { maxKillTimeoutNs: 30e9, defaultKillSignal: "SIGTERM", localTimeZone: () => "UTC" };
 const RULES = { shutdownDelayNs: 0, maxRunDurationNs: 0 };
-const SUCCESS: TaskInput = { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } };
 
 const main = sampleTask({ name: "main" });
 const other = (hook: "prestart" | "poststart" | "poststop", sidecar = false): Task =>
@@ -92,8 +100,9 @@ class Region extends ManualLeader {
     this.#machine.stop(false, 1);
   }
 
-  exit(task: string): void {
-    if (this.#machine.task(task)) this.#machine.step(task, SUCCESS, 1);
+  exit(task: string, code = 0): void {
+    const exit = { code, signal: 0, oomKilled: false };
+    if (this.#machine.task(task)) this.#machine.step(task, { kind: "exited", exit }, 1);
     this.#startDue();
   }
 
@@ -195,6 +204,41 @@ test("work runs again if only one of its main tasks has finished", async () => {
   region.exit("main");
   await region.join(1);
   expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
+
+describe("work that fails while its node is down", () => {
+  const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  const tasks = [main, other("poststop")].map((task) => ({ ...task, restartPolicy }));
+
+  async function lostRegion(attempts: number): Promise<Region> {
+    const rules = { attempts, intervalNs: 3600e9, delayNs: 30e9, delayFunction: "constant" };
+    const region = new Region("batch", { tasks, restartPolicy, reschedulePolicy: empty(ReschedulePolicy, rules) });
+    await region.start();
+    await region.loseNode();
+    return region;
+  }
+
+  test.each([
+    [0, ["run failed"]],
+    [1, ["stop failed", "run pending"]],
+  ])("follows its reschedule policy of %i attempts", async (attempts, statuses) => {
+    const region = await lostRegion(attempts);
+    region.exit("main", 1);
+    await region.join(1);
+    expect(region.statuses).toEqual(["run failed"]);
+    expect(region.store.summary("default", "web")?.summary?.web).toMatchObject({ failed: 1, complete: 0, lost: 0 });
+    await region.pass(40);
+    expect(region.statuses).toEqual(statuses);
+  });
+
+  test("runs again without an attempt left if it was stopped, and only its poststop task has failed", async () => {
+    const region = await lostRegion(0);
+    region.stop();
+    region.exit("main");
+    region.exit("other", 1);
+    await region.join(1);
+    expect(region.statuses).toEqual(["stop failed", "run pending"]);
+  });
 });
 
 /** A region whose log keeps the order of its entries, and applies each of them only when the test says so. */

@@ -12,15 +12,45 @@ import { decodeBinary, encodeBinary } from "#core/wire";
  * This is decided before the reports enter the log, so that existing entries keep their meaning.
  */
 export function withLostWorkSettled(store: Store, reports: readonly AllocationReport[]): AllocationReport[] {
-  return reports.map((report) => settled(store, report)).filter((report) => report !== undefined);
+  return reports.flatMap((report) =>
+    hasFailedByItself(store, report) ? [recovery(report), report] : (settled(store, report) ?? []),
+  );
+}
+
+/**
+ * Whether a batch allocation that was stopped only because it counted as lost had in fact failed. A failed poststop task
+ * does not count, because it also runs after the work was interrupted.
+ */
+function hasFailedByItself(store: Store, { id, clientStatus, details }: AllocationReport): boolean {
+  const slot = clientStatus === "failed" ? lostWorkSlot(store, id) : undefined;
+  if (slot === undefined || store.controlAt(slot).desiredDescription !== stopReasons.lost) return false;
+  const read = decodeBinary(AllocationDetails, details);
+  const states = new Map(Object.entries((read.ok && read.value.taskStates) || {}));
+  const { tasks } = store.allocations.versionAt(slot).group;
+  return (tasks ?? []).some(({ name, lifecycle }) => lifecycle?.hook !== "poststop" && states.get(name)?.failed);
+}
+
+/**
+ * Returns a report that takes back the stop of a lost allocation, so that the reschedule policy applies to the failure
+ * that follows it in the same entry. The state machine takes a stop back only for the status `complete`.
+ */
+function recovery(report: AllocationReport): AllocationReport {
+  return { ...report, clientStatus: "complete", details: new Uint8Array(), services: null, isHealthy: null };
+}
+
+/** Returns the slot of an allocation if it belongs to a batch job and counts as lost. */
+function lostWorkSlot({ allocations }: Store, id: string): number | undefined {
+  const slot = allocations.slotOf(id);
+  return slot !== undefined && allocations.clientAt(slot) === "lost" && isBatchJob(allocations.jobAt(slot))
+    ? slot
+    : undefined;
 }
 
 function settled(store: Store, report: AllocationReport): AllocationReport | undefined {
   const { allocations } = store;
   if (isInterrupted(store, report)) return { ...report, clientStatus: "lost" };
-  const slot = hasEnded(report.clientStatus) ? undefined : allocations.slotOf(report.id);
-  if (slot === undefined || allocations.clientAt(slot) !== "lost" || !isBatchJob(allocations.jobAt(slot)))
-    return report;
+  const slot = hasEnded(report.clientStatus) ? undefined : lostWorkSlot(store, report.id);
+  if (slot === undefined) return report;
   const read = decodeBinary(AllocationDetails, report.details);
   if (!read.ok || !hasFinishedWork(allocations.versionAt(slot), read.value.taskStates)) return undefined;
   const details = encodeBinary(AllocationDetails, {
@@ -36,8 +66,8 @@ function settled(store: Store, report: AllocationReport): AllocationReport | und
  */
 function isInterrupted(store: Store, { id, clientStatus, details }: AllocationReport): boolean {
   const { allocations } = store;
-  const slot = clientStatus === "complete" ? allocations.slotOf(id) : undefined;
-  if (slot === undefined || allocations.clientAt(slot) !== "lost" || !isBatchJob(allocations.jobAt(slot))) return false;
+  const slot = clientStatus === "complete" ? lostWorkSlot(store, id) : undefined;
+  if (slot === undefined) return false;
   if (allocations.desiredAt(slot) === "run" || store.controlAt(slot).desiredDescription === stopReasons.lost)
     return false;
   const read = decodeBinary(AllocationDetails, details);
