@@ -230,9 +230,12 @@ export class AllocMachine {
     this.#effects.push({ kind: "disarm", timer: "drain" });
   }
 
-  /** Enforces `max_run_duration`, but not while a task may have ended unnoticed, because a kill would hide its outcome. */
+  /**
+   * Enforces `max_run_duration` if a task is left to stop. It waits while a task may have ended unnoticed, because a kill
+   * would hide its outcome.
+   */
   #outrun(): boolean {
-    if (!this.#isOverdue || this.#hasOutrun || this.isDone) return false;
+    if (!this.#isOverdue || this.#hasOutrun || this.#live().every((task) => task.isEnding)) return false;
     if ([...this.#unconfirmedRuns].some(([name, run]) => this.#named(name).liveRun === run)) return false;
     this.#hasOutrun = true;
     this.#isStopping = true;
@@ -254,11 +257,11 @@ export class AllocMachine {
   /** Performs the next step that is due. Returns false when nothing is due. */
   #advance(nowMs: number): boolean {
     return (
-      this.#outrun() ||
       this.#stopTasks(nowMs) ||
       this.#followFailure(nowMs) ||
       this.#followLeader(nowMs) ||
       this.#followMains(nowMs) ||
+      this.#outrun() ||
       this.#beginDue(nowMs)
     );
   }

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "#core/base";
+import { MAX_RUN_EXCEEDED } from "#core/model";
 import { AllocMachine } from "./alloc-machine.ts";
 import type { TaskSpec } from "./spec.ts";
 
@@ -35,6 +36,28 @@ test.each([
   const machine = overdue();
   machine.step("main", { kind: "exited", exit: { code, signal: 0, oomKilled: false } }, LATER_MS);
   expect(machine.status()).toEqual(status);
+});
+
+test.each([
+  ["poststop", false, "All tasks have completed"],
+  ["prestart", true, "All tasks have completed"],
+  ["poststart", false, MAX_RUN_EXCEEDED],
+] as const)("max_run_duration passes when only a %s task is left (sidecar: %s)", (stage, sidecar, description) => {
+  const specs = [main, { ...main, name: "other", stage, sidecar }];
+  const machine = new AllocMachine(specs, { shutdownDelayNs: 0, maxRunDurationNs: 60e9 }, new Prng(1), 1);
+  const exit = { code: 0, signal: 0, oomKilled: false };
+  const start = (name: string): void => {
+    machine.step(name, { kind: "prepared" }, 1);
+    machine.step(name, { kind: "started", run: 1 }, 1);
+  };
+  machine.begin(1);
+  if (stage === "prestart") start("other");
+  start("main");
+  machine.step("main", { kind: "exited", exit }, 1);
+  if (stage !== "prestart") start("other");
+  machine.timer("max-run", LATER_MS);
+  machine.step("other", { kind: "exited", exit }, LATER_MS);
+  expect(machine.status()).toEqual({ status: "complete", description });
 });
 
 test("max_run_duration stops a task that the next agent finds running", () => {
