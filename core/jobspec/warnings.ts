@@ -53,7 +53,7 @@ function groupWarnings(group: TaskGroup): Problems {
 }
 
 function taskWarnings(task: Task): Problems {
-  const { resources } = task;
+  const { resources, leader, lifecycle } = task;
   return [
     ...when(
       [
@@ -63,6 +63,10 @@ function taskWarnings(task: Task): Problems {
       [
         (resources?.networks ?? []).length > 0,
         "task network resources have been deprecated as of Nomad 0.12.0. Please configure networking via group network block.",
+      ],
+      [
+        leader && lifecycle?.hook === "prestart" && !lifecycle.sidecar,
+        "the group stops when this prestart task ends, so the main tasks will never run. Remove leader, or set it on a main task.",
       ],
     ),
     ...(task.identities ?? []).flatMap((identity) => grouped(identityWarnings(identity))),
