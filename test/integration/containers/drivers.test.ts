@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,6 +30,19 @@ withBoth("%s keeps the output and the exit code, and removes the container", asy
     stdout: "/dev/pts/0\r\nend",
     stderr: "",
   });
+});
+
+withBoth("%s knows that a container has exited before the daemon has said so", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const task = rig.task("until [ -e /local/go ]; do sleep 0.1; done; exit 3");
+  const started = await task.attempt();
+  assert(started.ok);
+  expect(rig.driver.exitTimeMs?.(task.request.runId)).toBeUndefined();
+  writeFileSync(join(task.request.taskDirectory, "local/go"), "");
+  // A synchronous wait keeps the driver from hearing the daemon, as a suspension of the agent would.
+  execFileSync("tail", [`--pid=${started.pid}`, "--sleep-interval=0.05", "--follow", "/dev/null"]);
+  expect(rig.driver.exitTimeMs?.(task.request.runId)).toBeDefined();
+  expect(await task.ended()).toMatchObject({ code: 3 });
 });
 
 withBoth("%s applies the settings and limits of a task", async (kind) => {

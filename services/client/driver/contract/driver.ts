@@ -96,7 +96,10 @@ export interface Driver {
   start(request: LaunchRequest, watcher: RunWatcher, signal?: AbortSignal): Promise<StartResult>;
   /** Takes over a run that an earlier agent started. Fails with `not_found` if its process is unknown. */
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
-  /** The time at which the process of a run has exited, if it has. Its watcher may not have been told yet. */
+  /**
+   * The time at which the process of a run has exited, if it has, or the present time if the driver knows only that it
+   * has. Its watcher may not have been told yet.
+   */
   exitTimeMs?(runId: string): number | undefined;
   signal(runId: string, signal: string): Promise<Result<void>>;
   /** Begins to end a run, which may take `timeoutMs`. A driver without this is told to send the signal. */

@@ -122,6 +122,10 @@ export class Containers {
     return this.#runs.get(runId)?.address;
   }
 
+  exitTimeMs(runId: string): number | undefined {
+    return this.#runs.get(runId)?.hasExited ? this.#setup.context.clock.nowMs() : undefined;
+  }
+
   release(runId: string): Promise<Result<void>> {
     this.#runs.get(runId)?.detach();
     this.#runs.delete(runId);

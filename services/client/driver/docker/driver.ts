@@ -58,6 +58,7 @@ function containerDriver(setup: Setup): Driver {
     usage: (runId) => lazy.use((all) => all.withRun(runId, (run) => run.usage())),
     exec: (runId, request, signal) => lazy.use((all) => all.withRun(runId, (run) => run.exec(request, signal))),
     address: (runId) => lazy.loaded?.address(runId),
+    exitTimeMs: (runId) => lazy.loaded?.exitTimeMs(runId),
     release: async (runId) => void (await lazy.use((all) => all.release(runId))),
     async forgetOthers(claimed) {
       if (existsSync(setup.context.stateDirectory)) await lazy.use((all) => all.forgetOthers(claimed));

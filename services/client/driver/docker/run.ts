@@ -1,9 +1,10 @@
+import { readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { err, ok, type Result } from "#core/base";
 import type { Exit } from "#core/runner";
 import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } from "#client/driver/contract";
 import { RotatingLog } from "#client/log";
-import { bootId, identify, signalNumber } from "#client/process";
+import { bootId, identify, isSame, type ProcessIdentity, signalNumber } from "#client/process";
 import { type Daemon, daemonFailure } from "./daemon.ts";
 import { execIn } from "./exec.ts";
 import { framedMessages, terminalMessages } from "./frames.ts";
@@ -33,6 +34,8 @@ export class ContainerRun {
   /** Aborts together with `#detached`, and also when the container has exited. */
   readonly #following = new AbortController();
   #record: RunRecord;
+  /** The main process of the container, if this agent can see it and the daemon is there to report its exit. */
+  #process: ProcessIdentity | undefined;
   #owesKill = false;
 
   constructor(record: RunRecord, parts: RunParts) {
@@ -45,11 +48,17 @@ export class ContainerRun {
     return ip === undefined ? undefined : { ip, ports };
   }
 
+  /** Whether the container is known to have exited. This needs no answer from the daemon. */
+  get hasExited(): boolean {
+    return this.#following.signal.aborted || (this.#process !== undefined && !isSame(this.#process));
+  }
+
   /**
    * Resolves after the container's exit has been reported. `seen` is the result of inspecting the container, or
    * undefined if the daemon did not answer.
    */
   async watch(seen: Inspected | undefined): Promise<void> {
+    this.#process = seen && mainProcessOf(seen);
     if (seen?.State.Running)
       this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });
     if (seen === undefined || seen.State.Health?.Status) void this.#watchHealth();
@@ -107,6 +116,7 @@ export class ContainerRun {
       const seen = await daemon.inspect(containerId);
       if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value, this.#owesKill);
       if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
+      this.#process = seen.ok ? mainProcessOf(seen.value) : undefined;
       await daemon.pause(RETRY_MS, signal);
     }
     return undefined;
@@ -167,6 +177,18 @@ export class ContainerRun {
 
 export function isAlive({ State: state }: Inspected): boolean {
   return state.Running || state.Paused;
+}
+
+/**
+ * The daemon may run on another machine or in another pid namespace, where its pids mean other processes. A process
+ * therefore counts only if its control group names the container.
+ */
+function mainProcessOf({ Id: id, State: { Pid: pid } }: Inspected): ProcessIdentity | undefined {
+  try {
+    return readFileSync(`/proc/${pid}/cgroup`, "utf8").includes(id) ? identify(pid) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 async function exitOf({ Id: id, State: state }: Inspected, wasKilledByAgent: boolean): Promise<Exit> {
