@@ -77,7 +77,7 @@ export async function stopTasks(options: StopOptions, maxKillTimeoutMs: number):
   const ofPlugins = await stopPluginTasks(options, linkTo(options), ruleOf);
   const [processes, containers] = await Promise.all([
     stopProcesses(options, ruleOf),
-    endContainers(join(stateDirectory, "drivers"), ruleOf, timers),
+    endContainers(join(stateDirectory, "drivers"), ruleOf, timers, (runIds) => markInterrupted(options, runIds)),
   ]);
   if (!ofPlugins.ok) return ofPlugins;
   if (!processes.ok) return processes;

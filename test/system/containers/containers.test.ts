@@ -104,6 +104,8 @@ withDaemon.for(kinds)(
     await node.resumeAgent();
     await expectWholeRun(node);
     await noContainers(node);
+    // The task has exited with 0, but only because `stop-tasks` interrupted it.
+    await node.reached("lasting", "failed");
   },
 );
 

@@ -39,12 +39,13 @@ export async function removeDangling(
 
 /**
  * Cleans up after a driver whose agent is not running. Depending on `how`, it stops the tasks or removes all
- * containers. Returns the number of tasks that were running.
+ * containers. `found` learns the running tasks before any is signalled. Returns their number.
  */
 export async function endLeftovers(
   stateDirectory: string,
   how: KillRuleOf | "remove",
   timers: Timers,
+  found?: (runIds: ReadonlySet<string>) => void,
 ): Promise<Result<number>> {
   for (const runId of await Staging.runIds(stateDirectory)) await new Staging(stateDirectory, runId).clear();
   const records = new Records(stateDirectory);
@@ -58,6 +59,7 @@ export async function endLeftovers(
   const tasks = listed.value.filter(
     ({ State, Labels }) => State === "running" && !networks.has(Labels[HOLDER_LABEL] ?? ""),
   );
+  found?.(new Set(tasks.map(({ Labels }) => Labels[HOLDER_LABEL] ?? "")));
   const results = await Promise.all(
     how === "remove"
       ? listed.value.map(({ Id }) => daemon.remove(Id))

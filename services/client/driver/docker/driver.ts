@@ -69,17 +69,18 @@ function containerDriver(setup: Setup): Driver {
 
 /**
  * Cleans up the containers of an agent that is not running. Depending on `how`, it stops them according to their kill
- * rules or removes them. Returns the number of tasks that were running.
+ * rules or removes them. `found` learns the running tasks before any is signalled. Returns their number.
  */
 export async function endContainers(
   driversDirectory: string,
   how: KillRuleOf | "remove",
   timers: Timers,
+  found?: (runIds: ReadonlySet<string>) => void,
 ): Promise<Result<number>> {
   let count = 0;
   for (const folder of [docker, podman].map(({ name }) => join(driversDirectory, name))) {
     if (!existsSync(folder)) continue;
-    const ended = await (await import("./dangling.ts")).endLeftovers(folder, how, timers);
+    const ended = await (await import("./dangling.ts")).endLeftovers(folder, how, timers, found);
     if (!ended.ok) return ended;
     count += ended.value;
   }
