@@ -6,12 +6,13 @@ import {
   type Job,
   JobExplanation,
   type JobWait,
+  MAX_RUN_EXCEEDED,
   newEvaluation,
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { type Decision, Prospects, scheduleInSteps } from "#core/scheduler";
-import type { Store } from "#core/store";
+import { type Decision, filterInSteps, Prospects, scheduleInSteps } from "#core/scheduler";
+import { readAllocationStub, type Store } from "#core/store";
 import { explainNodes } from "./nodes.ts";
 import { allocationsText, type Situation, unplacedIn } from "./situation.ts";
 import { idleWaitOf, waitsOf } from "./waits.ts";
@@ -49,7 +50,7 @@ export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: 
   const chosen = situation.groups.filter((group) => isExplained(situation, group, scope));
   const groups = chosen.length === 0 ? [] : yield* explainGroups(situation, chosen.slice(0, GROUPS_MAX), scope);
   const omittedGroups = chosen.length - groups.length;
-  return { ...known, summary: summaryOf(situation, waits), waits, groups, omittedGroups };
+  return { ...known, summary: yield* summaryOf(situation, waits), waits, groups, omittedGroups };
 }
 
 /** Explains the groups that a dry run could not place. The job need not be registered. */
@@ -104,7 +105,7 @@ function isExplained(situation: Situation, { name, count }: TaskGroup, { node }:
 }
 
 /** Summarises the state of the job in one sentence. */
-function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
+function* summaryOf(situation: Situation, waits: readonly JobWait[]): Steps<string> {
   const { store, job, groups, slots } = situation;
   const { allocations } = store;
   const wantedSlots = slots.filter((slot) => allocations.desiredAt(slot) === "run");
@@ -115,7 +116,7 @@ function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   if (wanted === 1 && unplaced === 1) return "The only allocation has no place.";
   if (unplaced > 0) return `${unplaced} of ${allocationsText(wanted)} ${unplaced === 1 ? "has" : "have"} no place.`;
   if (wanted === 0) return isSystemJob(job) ? "No node may run the job now." : "The job asks for no allocations.";
-  if (job.type !== "service" && complete > 0 && complete >= wanted) return "The job is complete.";
+  if (job.type !== "service" && complete > 0 && complete >= wanted) return yield* endSummaryOf(store, wantedSlots);
   if (running >= wanted && waits.some(({ kind }) => kind === "node-connection"))
     return "The job was last reported as running, but a node is not connected.";
   if (running >= wanted && waits.some(({ kind }) => kind === "task-paused")) return "The job has paused tasks.";
@@ -129,4 +130,15 @@ function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   const others =
     complete === 0 || job.type === "service" ? "" : `, and ${complete} ${complete === 1 ? "is" : "are"} complete`;
   return `${running} of ${allocationsText(wanted)} ${running === 1 ? "runs" : "run"}${others}.`;
+}
+
+/** An allocation that was stopped at its time limit has the status `complete`, although its work is not done. */
+function* endSummaryOf(store: Store, slots: readonly number[]): Steps<string> {
+  const isCutShort = (slot: number): boolean =>
+    store.allocations.versionAt(slot).group.maxRunDurationNs !== null &&
+    readAllocationStub(store, slot, { resources: false, taskStates: false }).clientDescription === MAX_RUN_EXCEEDED;
+  const count = (yield* filterInSteps(slots, isCutShort)).length;
+  if (count === 0) return "The job is complete.";
+  const stopped = count === 1 ? "was stopped at its" : "were stopped at their";
+  return `The job has ended, but ${allocationsText(count)} ${stopped} max_run_duration.`;
 }

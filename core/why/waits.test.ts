@@ -4,6 +4,7 @@ import {
   FAILING_CHECK_DETAIL,
   type Job,
   type JobExplanation,
+  MAX_RUN_EXCEEDED,
   newEvaluation,
   ParameterizedJobConfig,
   PeriodicConfig,
@@ -103,6 +104,19 @@ test.each([
   book.report("running", book.slots());
   if (type.endsWith("batch")) book.report("complete", book.slots());
   expect(linesOf(explain(book.store, book.nowMs()))).toEqual([summary]);
+});
+
+test("a job that was stopped at its max_run_duration is not called complete", () => {
+  const job = sampleJob({ type: "batch", taskGroups: [sampleGroup({ maxRunDurationNs: 60e9 })] });
+  const book = regionBook([sampleNode(1)], [job]);
+  book.run({ type: "batch" });
+  const id = book.store.allocations.idAt(book.slots()[0] as number);
+  const blank = { taskStates: null, deploymentStatus: null, networkStatus: null };
+  const reports = [packReport({ id, clientStatus: "complete", clientDescription: MAX_RUN_EXCEEDED, ...blank })];
+  book.apply({ name: "nodeReports", payload: { nodes: [{ nodeId: sampleNode(1).id, reports }], evaluations: [] } });
+  expect(linesOf(explain(book.store, book.nowMs()))).toEqual([
+    "The job has ended, but 1 allocation was stopped at its max_run_duration.",
+  ]);
 });
 
 describe("the explanation of a job that the scheduler has not processed", () => {
