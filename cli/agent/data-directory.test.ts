@@ -48,14 +48,16 @@ test.skipIf(process.platform !== "linux")(
 
 test.runIf(process.getuid?.() === 0)("a data directory that exists can be opened while its disk is full", () => {
   const root = mkdtempSync(join(tmpdir(), "drover-data-"));
+  const used = mkdtempSync(join(tmpdir(), "drover-data-"));
   execFileSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", root]);
   try {
-    expect(openDataDirectory(root, {})).toMatchObject({ ok: true });
-    rmSync(join(root, "lock.1"));
+    // This process keeps its locks, so it prepares another directory and copies it.
+    expect(openDataDirectory(used, {})).toMatchObject({ ok: true });
+    execFileSync("cp", ["--archive", `${used}/.`, root]);
     expect(() => writeFileSync(join(root, "filler"), Buffer.alloc(64 * 1024))).toThrow("ENOSPC");
     expect(openDataDirectory(root, {})).toMatchObject({ ok: true });
   } finally {
-    execFileSync("umount", [root]);
-    rmSync(root, { recursive: true });
+    execFileSync("umount", ["--lazy", root]);
+    for (const folder of [root, used]) rmSync(folder, { recursive: true });
   }
 });

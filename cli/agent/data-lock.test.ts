@@ -32,5 +32,5 @@ it.each([
 ])("takes over the lock if %s", (_, holder) => {
   lockedBy(holder);
   expect(lockDataDirectory(root).ok).toBe(true);
-  expect(readdirSync(root)).toEqual(["lock.8", "lock.spare"]);
+  expect(readdirSync(root)).toEqual(["lock.8", "lock.kernel", "lock.spare"]);
 });

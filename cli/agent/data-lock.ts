@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { isOutOfSpace } from "#server/log";
+import { takeKernelLock } from "./kernel-lock.ts";
 
 interface Holder extends ProcessIdentity {
   /** The inode of the folder. If it differs, the lock was copied along with the directory and does not count. */
@@ -12,10 +13,32 @@ interface Holder extends ProcessIdentity {
 const LOCK_NAME = /^lock\.(\d+)$/;
 /** A link that reserves the room for the next lock, so that an agent can restart without a free inode or block. */
 const SPARE_NAME = "lock.spare";
+const KERNEL_LOCK_NAME = "lock.kernel";
+/** A process that was just killed may keep its kernel lock for a moment. These attempts take about three seconds. */
+const KERNEL_LOCK_ATTEMPTS = 30;
 
 /**
  * Locks the data directory for this process until it exits. Two agents on one directory would each write their own log,
  * and the next start would use only one of them.
+ */
+export function lockDataDirectory(root: string): Result<void> {
+  for (let attempt = 0; attempt < KERNEL_LOCK_ATTEMPTS; attempt++) {
+    const holder = livingHolder(root, newestLock(root));
+    if (holder) return inUse(root, `process ${holder.pid}`);
+    if (takeKernelLock(join(root, KERNEL_LOCK_NAME))) return takeNumberedLock(root);
+  }
+  return inUse(root, "a process in another container");
+}
+
+function inUse(root: string, user: string): Result<never> {
+  return err("conflict", `data directory ${root} is in use by ${user}`, {
+    field: "data_dir",
+    hint: "stop that agent first, or give this one another data_dir",
+  });
+}
+
+/**
+ * Takes the lock that names its holder. It also works where the kernel's lock is missing, and against version 0.1.0.
  *
  * A lock is a symbolic link whose target names the holder, because the system creates a link together with its target
  * atomically. Locks are numbered, and the highest number is the valid one. If the holder is dead, a process creates the
@@ -23,16 +46,12 @@ const SPARE_NAME = "lock.spare";
  * can therefore succeed. The highest lock is never removed: a slow process may still create a lock with a lower number,
  * and must then see that it has lost.
  */
-export function lockDataDirectory(root: string): Result<void> {
+function takeNumberedLock(root: string): Result<void> {
   const folder = statSync(root).ino;
   for (;;) {
     const newest = newestLock(root);
-    const holder = readHolder(root, newest);
-    if (holder?.folder === folder && isSame(holder))
-      return err("conflict", `data directory ${root} is in use by process ${holder.pid}`, {
-        field: "data_dir",
-        hint: "stop that agent first, or give this one another data_dir",
-      });
+    const holder = livingHolder(root, newest);
+    if (holder) return inUse(root, `process ${holder.pid}`);
     const own = newest + 1;
     const target = JSON.stringify({ ...identify(process.pid), folder });
     if (!create(root, own, target)) continue;
@@ -55,6 +74,11 @@ function lockNumbers(root: string): number[] {
 
 function newestLock(root: string): number {
   return Math.max(0, ...lockNumbers(root));
+}
+
+function livingHolder(root: string, number: number): Holder | undefined {
+  const holder = readHolder(root, number);
+  return holder?.folder === statSync(root).ino && isSame(holder) ? holder : undefined;
 }
 
 /** Returns undefined if there is no such lock, or if it does not name a process, for example after a power failure. */

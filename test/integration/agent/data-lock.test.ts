@@ -8,6 +8,7 @@ import { afterAll, expect, test } from "vitest";
 import { killStrays } from "#test/support";
 
 const STARTS = 5;
+const NAMESPACES = ["--pid", "--net", "--mount-proc", "--kill-child"];
 const folder = mkdtempSync(join(tmpdir(), "drover-lock-"));
 const module = pathToFileURL(join(import.meta.dirname, "../../../dist/cli/agent/data-lock.js")).href;
 
@@ -65,3 +66,21 @@ test("only one of several simultaneous starts gets the data directory, even afte
     await killAll(children);
   }
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "an agent in another container is refused, but only for as long as the holder lives",
+  async () => {
+    const root = mkdtempSync(join(folder, "shared-"));
+    const node = ["--input-type=module", "-e", script, root];
+    const holder = spawn(process.execPath, node);
+    const strangers = [1, 2].map(() => spawn("unshare", [...NAMESPACES, process.execPath, ...node]));
+    await Promise.all([holder, ...strangers].map(said));
+    expect(await lockAll([holder])).toEqual(["held"]);
+    expect(await lockAll(strangers.slice(0, 1))).toEqual([
+      `data directory ${root} is in use by a process in another container`,
+    ]);
+    await killAll([holder]);
+    expect(await lockAll(strangers.slice(1))).toEqual(["held"]);
+    await killAll(strangers);
+  },
+);
