@@ -1,5 +1,5 @@
 import { err, isUuid, ok, Prng, type Result, uuidFrom } from "#core/base";
-import { newEvaluation, type Node, type NodeEvent } from "#core/model";
+import { isSilent, newEvaluation, type Node, type NodeEvent } from "#core/model";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { ensurePools } from "./apply-pools.ts";
 import { removeNode, settleVolumesOf } from "./apply-volumes.ts";
@@ -38,7 +38,7 @@ export function applyNodeStatus(applying: Applying, update: NodeStatusUpdate): R
   const { store, index, timeMs } = applying;
   const node = store.nodes.get(update.nodeId);
   if (!node) return err("not_found", "node not found");
-  const missed = update.status === "down" || update.status === "disconnected";
+  const missed = isSilent(update.status);
   const next: Node = {
     ...node,
     status: update.status,

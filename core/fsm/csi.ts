@@ -1,5 +1,5 @@
 import { err, ok, type Result, shortId } from "#core/base";
-import { areRivalClaims, CsiClaim, Evaluation, hasEnded, StoredCsiVolume } from "#core/model";
+import { areRivalClaims, CsiClaim, Evaluation, hasEnded, isSilent, StoredCsiVolume } from "#core/model";
 import { bool, type DraftFields, type InferFields, list, ref, type Struct, struct, text } from "#core/schema";
 import { csiClaimKey, type Store } from "#core/store";
 import { putEvaluations } from "./apply-evaluations.ts";
@@ -124,6 +124,6 @@ function isLive({ allocations }: Store, allocId: string): boolean {
 function mayHaveTasks({ allocations, nodes }: Store, { allocId, nodeId }: CsiClaim): boolean {
   const slot = allocations.slotOf(allocId);
   if (slot === undefined) return false;
-  const isLost = ["down", "disconnected"].includes(nodes.get(nodeId)?.status ?? "down");
+  const isLost = isSilent(nodes.get(nodeId)?.status ?? "down");
   return allocations.isLiveAt(slot) || (!isLost && !hasEnded(allocations.clientAt(slot)));
 }

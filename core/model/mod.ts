@@ -407,6 +407,7 @@ export {
   hasReverted,
   isDeploymentActive,
   isEvaluationOver,
+  isSilent,
   type JobStatus,
   jobStatuses,
   mustReport,

@@ -98,6 +98,11 @@ export function hasEnded(clientStatus: ClientStatus): boolean {
   return ENDED.has(clientStatus);
 }
 
+/** Says whether a node with this status has missed its heartbeats. */
+export function isSilent(status: NodeStatus): status is "down" | "disconnected" {
+  return status === "down" || status === "disconnected";
+}
+
 /** Says whether an evaluation is finished. */
 export function isEvaluationOver({ status }: { readonly status: EvaluationStatus }): boolean {
   return status !== "pending" && status !== "blocked";

@@ -1,4 +1,4 @@
-import { hasFinishedWork, isBatchJob, type TaskGroup } from "#core/model";
+import { hasFinishedWork, isBatchJob, isSilent, type TaskGroup } from "#core/model";
 import { absenceEndMs, absenceRules, isMigrating, readAllocation, type Store } from "#core/store";
 
 /**
@@ -11,8 +11,7 @@ export function whereaboutsOf(store: Store, slot: number, nowMs: number): Wherea
   const { allocations, nodes } = store;
   const node = nodes.at(allocations.columns.node.get(slot));
   if (node === undefined) return "lost";
-  if (node.status !== "down" && node.status !== "disconnected")
-    return allocations.clientAt(slot) === "unknown" ? "returning" : "here";
+  if (!isSilent(node.status)) return allocations.clientAt(slot) === "unknown" ? "returning" : "here";
   const endMs = absenceEndMs(store, slot, nowMs);
   return endMs !== undefined && endMs > nowMs ? "absent" : "lost";
 }

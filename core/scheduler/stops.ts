@@ -1,4 +1,4 @@
-import type { ClientStatus } from "#core/model";
+import { type ClientStatus, isSilent } from "#core/model";
 import { isStopping, type Store } from "#core/store";
 
 export interface Stop {
@@ -48,5 +48,5 @@ export function unconfirmedStops(store: Store, slots: readonly number[]): Stop[]
 /** Whether the node of an allocation cannot report anything about it. */
 export function isNodeLost({ allocations, nodes }: Store, slot: number): boolean {
   const node = nodes.at(allocations.columns.node.get(slot));
-  return node === undefined || node.status === "down" || node.status === "disconnected";
+  return node === undefined || isSilent(node.status);
 }

@@ -1,4 +1,4 @@
-import { drainLimitNsOf, hasEnded, isSystemJob, type Task, type TaskGroup } from "#core/model";
+import { drainLimitNsOf, hasEnded, isSilent, isSystemJob, type Task, type TaskGroup } from "#core/model";
 import type { Store } from "./store.ts";
 
 /** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
@@ -77,7 +77,7 @@ function unknownSinceMs(store: Store, slot: number): number | undefined {
  */
 function silentSinceMs({ allocations, nodes }: Store, slot: number): number | undefined {
   const node = nodes.at(allocations.columns.node.get(slot));
-  return node?.status === "down" || node?.status === "disconnected" ? (node.statusUpdatedAt + 1) * 1000 : undefined;
+  return node && isSilent(node.status) ? (node.statusUpdatedAt + 1) * 1000 : undefined;
 }
 
 /** Whether an allocation was told to stop, and its node has not reported its end yet. */

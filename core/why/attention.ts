@@ -5,6 +5,7 @@ import {
   failureText,
   isBatchJob,
   isParent,
+  isSilent,
   isSystemJob,
   type Job,
   JobTotals,
@@ -180,7 +181,7 @@ const knownOutages = new WeakMap<Node, readonly Outage[]>();
 
 function nodeTroubleOf(node: Node): Omit<TroubledNode, "id" | "name"> | undefined {
   const { status, statusDescription, drainStrategy } = node;
-  if (status === "down" || status === "disconnected") {
+  if (isSilent(status)) {
     const reason = statusDescription || "The node has missed its heartbeats.";
     return { trouble: status, reason, sinceMs: node.statusUpdatedAt * 1000 };
   }

@@ -1,5 +1,5 @@
 import { shortId } from "#core/base";
-import { hasEnded, isParameterized, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
+import { hasEnded, isParameterized, isSilent, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
 import { absenceEndMs, dueLaunchMs, isBroken, isStopping, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
@@ -159,8 +159,7 @@ function predecessorWaits({ store, groups, decision, nowMs }: Situation): JobWai
     const id = shortId(allocations.idAt(slot));
     const message = `Allocation ${id} may still run on node ${node.name}, so \`stop_on_client_after\` holds back its replacement.`;
     const remedy = `The replacement starts when the node reports the end of the tasks, or must have stopped them. Watch them with \`drover alloc status ${id}\`.`;
-    const isSilent = node.status === "down" || node.status === "disconnected";
-    const untilMs = isSilent ? (absenceEndMs(store, slot, nowMs) ?? null) : null;
+    const untilMs = isSilent(node.status) ? (absenceEndMs(store, slot, nowMs) ?? null) : null;
     return [empty(JobWait, { kind: "predecessor", group: name, message, remedy, untilMs })];
   });
 }

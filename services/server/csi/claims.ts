@@ -7,6 +7,7 @@ import {
   type CSIVolume,
   hasEnded,
   isShareable,
+  isSilent,
   type VolumeRequest,
   volumeUse,
 } from "#core/model";
@@ -185,7 +186,7 @@ export class CsiClaims {
     const { store, isConnected, askNode } = this.#ports;
     const { nodes, allocations } = store();
     // A node stays disconnected while any job waits for it, which says nothing about the allocation of this claim.
-    const isLost = ["down", "disconnected"].includes(nodes.get(claim.nodeId)?.status ?? "down");
+    const isLost = isSilent(nodes.get(claim.nodeId)?.status ?? "down");
     const hint = `${detachCommand(claim)} frees the claim without the node`;
     if (isLost) return ok(false);
     if (!isConnected(claim.nodeId)) return err("no_path", "its node is not connected", { hint });

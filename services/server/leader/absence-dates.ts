@@ -1,6 +1,6 @@
 import type { Clock, Logger, Result } from "#core/base";
 import { type Command, PlanResult } from "#core/fsm";
-import { hasEnded, type Node } from "#core/model";
+import { hasEnded, isSilent, type Node } from "#core/model";
 import { empty } from "#core/schema";
 import { absenceEndMs, absenceRules, isExclusive, type Store } from "#core/store";
 import type { SilenceWitness } from "./silence-witness.ts";
@@ -70,7 +70,7 @@ export class AbsenceDates {
     const store = this.#ports.store();
     const causes = new Map<string, Cause>();
     for (const node of store.nodes.values()) {
-      const slots = isSilent(node) ? waitingOn(store, node.id) : [];
+      const slots = isSilent(node.status) ? waitingOn(store, node.id) : [];
       const cause = slots.length > 0 ? causeOf(node, slots) : undefined;
       if (cause) causes.set(node.id, cause);
     }
@@ -92,7 +92,7 @@ export class AbsenceDates {
     const { propose, logger } = this.#ports;
     const store = this.#ports.store();
     const node = store.nodes.get(nodeId);
-    if (!node || !isSilent(node)) return true;
+    if (!node || !isSilent(node.status)) return true;
     const unknown = waitingOn(store, nodeId).filter(
       (slot) => cause === "jump" && store.allocations.clientAt(slot) === "unknown" && !isExclusive(store, slot),
     );
@@ -105,10 +105,6 @@ export class AbsenceDates {
     logger.log("warn", `${CAUSES[cause]}, so the wait for a silent node begins again`, { nodeId });
     return true;
   }
-}
-
-function isSilent({ status }: Node): boolean {
-  return status === "down" || status === "disconnected";
 }
 
 /** Returns the allocations that wait for a node because of their `disconnect` block. */

@@ -14,6 +14,7 @@ import {
   defaultSchedulerConfiguration,
   type Evaluation,
   isEvaluationOver,
+  isSilent,
   newEvaluation,
   type Node,
   type SchedulerConfiguration,
@@ -184,10 +185,8 @@ class Duties {
     for (const evaluation of store.openEvaluations()) this.#take(evaluation);
     // A node may have gained room just before the previous leader stopped, so retry the blocked evaluations.
     this.#retry(this.#blocked.unblock(roomGainOfAll(store), store));
-    for (const node of store.nodes.values()) {
-      const isSilent = node.status === "down" || node.status === "disconnected";
-      this.#heartbeats.renew(node.id, isSilent ? nowMs : nowMs + this.#options.failoverHeartbeatTtlMs);
-    }
+    for (const node of store.nodes.values())
+      this.#heartbeats.renew(node.id, isSilent(node.status) ? nowMs : nowMs + this.#options.failoverHeartbeatTtlMs);
     this.#launches.start(store);
     this.#drainer.postpone(store, this.#ports.clock.nowMs());
     this.#tick();

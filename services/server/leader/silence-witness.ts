@@ -1,5 +1,5 @@
 import type { Clock } from "#core/base";
-import type { Node } from "#core/model";
+import { isSilent, type Node } from "#core/model";
 import type { ChangeSet, Store } from "#core/store";
 
 type Marking = Pick<Node, "lastMissedHeartbeatIndex" | "statusUpdatedAt">;
@@ -33,7 +33,7 @@ export class SilenceWitness {
 
   #note(store: Store, nodeId: string): void {
     const node = store.nodes.get(nodeId);
-    if (!node || (node.status !== "down" && node.status !== "disconnected")) return void this.#silences.delete(nodeId);
+    if (!node || !isSilent(node.status)) return void this.#silences.delete(nodeId);
     const { lastMissedHeartbeatIndex, statusUpdatedAt } = node;
     const known = this.#silences.get(nodeId);
     if (known?.lastMissedHeartbeatIndex === lastMissedHeartbeatIndex && known.statusUpdatedAt === statusUpdatedAt)

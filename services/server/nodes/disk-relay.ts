@@ -1,5 +1,5 @@
 import { err, orThrow, type Result } from "#core/base";
-import { hasEnded, type Node } from "#core/model";
+import { hasEnded, isSilent, type Node } from "#core/model";
 import { type AnswerFrame, type DiskRequest, HELD_DISKS_MAX, type NodeAnswer, type OpenRequest } from "#core/rpc";
 import { diskSources, isDiskAwaited, type Store } from "#core/store";
 
@@ -51,7 +51,7 @@ export class DiskRelay {
     const tasks = (allocations.versionAt(slot).group.tasks ?? []).map(({ name }) => name);
     let answer: Result<NodeAnswer> = err("not_found", "the servers no longer know that allocation");
     for (const { allocId, node, isOver } of diskSources(store, slot)) {
-      if (node === undefined || node.status === "down" || node.status === "disconnected")
+      if (node === undefined || isSilent(node.status))
         answer = err("not_found", `its node is ${node?.status ?? "gone"}`);
       else if (isOver) answer = await this.#ports.ask(node.id, { sendDisk: { allocId, tasks } }, signal);
       else answer = err("conflict", "its tasks have not ended yet");

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import { type AllocationReport, type Evaluation, mustReport, type Node, type NodeEvent } from "#core/model";
+import { type AllocationReport, type Evaluation, isSilent, mustReport, type Node, type NodeEvent } from "#core/model";
 import type { PushedChanges } from "#core/rpc";
 import { computedClassOf } from "#core/scheduler";
 import type { ChangeSet } from "#core/store";
@@ -152,7 +152,7 @@ export class Nodes {
   }
 
   #becomeReady(node: Node): Promise<Result<unknown>> {
-    const wasLost = node.status === "down" || node.status === "disconnected";
+    const wasLost = isSilent(node.status);
     const event = wasLost ? nodeEvent("Node reregistered by heartbeat") : null;
     const evaluatedIndex = this.#ports.store().lastIndex;
     return proposeWith(this.#ports.propose, this.#ports.nodeEvaluations(node.id, "returned"), (evaluations) => ({
