@@ -114,13 +114,13 @@ export class AllocStore {
   }
 
   /**
-   * Removes the files of an allocation. The progress file goes last. Otherwise an interrupted removal could leave an
-   * allocation without progress, which the next agent would run again.
+   * Removes the files of an allocation. The copy goes first, because the next agent would restore the allocation from it.
+   * The progress goes last, because that agent would run an allocation without progress again.
    */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
     this.#sync.changed(this.#path(allocId, PROGRESS_SUFFIX));
-    for (const suffix of [ALLOCATION_SUFFIX, COPY_SUFFIX, PROGRESS_SUFFIX]) {
+    for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
       this.#settle(path);
@@ -135,9 +135,10 @@ export class AllocStore {
   readAll(): Result<readonly StoredAlloc[]> {
     const { logger } = this.#options;
     const stored: StoredAlloc[] = [];
-    this.#finishRemovals();
-    for (const name of readdirSync(this.#directory)) {
-      if (!name.endsWith(ALLOCATION_SUFFIX)) continue;
+    const names = readdirSync(this.#directory).map((name) => name.replace(COPY_SUFFIX, ALLOCATION_SUFFIX));
+    const allocationNames = new Set(names.filter((name) => name.endsWith(ALLOCATION_SUFFIX)));
+    this.#finishRemovals(allocationNames);
+    for (const name of allocationNames) {
       const allocation = this.#readAllocation(name);
       if (!allocation.ok) return allocation;
       const progressName = name.replace(ALLOCATION_SUFFIX, PROGRESS_SUFFIX);
@@ -163,7 +164,7 @@ export class AllocStore {
     return job.ok ? ok(job.value && { ...decoded, job: job.value }) : job;
   }
 
-  /** Reads the file of an allocation, or its backup copy if the file is damaged. */
+  /** Reads the file of an allocation, or its backup copy if the file is damaged or missing. */
   #readAllocation(name: string): Result<unknown> {
     const path = join(this.#directory, name);
     const read = readOrSetAside(path, VERSIONS, this.#options.logger);
@@ -174,14 +175,12 @@ export class AllocStore {
   }
 
   /** Removes the remaining files of allocations that an earlier agent was removing when it was killed. */
-  #finishRemovals(): void {
-    const names = new Set(readdirSync(this.#directory));
-    // A `.new` file is an incomplete write of an agent that was killed.
-    for (const name of names) if (name.endsWith(".new")) rmSync(join(this.#directory, name), { force: true });
-    for (const suffix of [COPY_SUFFIX, PROGRESS_SUFFIX])
-      for (const name of names)
-        if (name.endsWith(suffix) && !names.has(name.replace(suffix, ALLOCATION_SUFFIX)))
-          rmSync(join(this.#directory, name), { force: true });
+  #finishRemovals(allocationNames: ReadonlySet<string>): void {
+    for (const name of readdirSync(this.#directory)) {
+      const isLeft = name.endsWith(PROGRESS_SUFFIX) && !allocationNames.has(name.replace(/\..*/, ALLOCATION_SUFFIX));
+      // A `.new` file is an incomplete write of an agent that was killed.
+      if (isLeft || name.endsWith(".new")) rmSync(join(this.#directory, name), { force: true });
+    }
   }
 
   /** Writes a file. If that fails, it is written later, and the result is false. */

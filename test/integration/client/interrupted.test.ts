@@ -135,17 +135,22 @@ test("a stop that was stored but not yet carried out is completed by the next ag
   await eventually("the task has ended", () => identify(pid) === undefined);
 });
 
-test("a task keeps running if the stored allocation is damaged", async () => {
-  const allocation = allocationOf(
-    newId(1),
-    jobOf("lasting", "service", [shellTask("main", "echo $$; exec sleep 900")]),
-  );
+/** Starts a service, and leaves it running without an agent. */
+async function leaveService(more: Partial<Allocation> = {}): Promise<{ allocation: Allocation; pid: number }> {
+  const job = jobOf("lasting", "service", [shellTask("main", "echo $$; exec sleep 900")]);
+  const allocation = allocationOf(newId(1), job, more);
   servers.place(allocation);
   await reached(allocation, "running");
   const log = join(config.allocDirectory, allocation.id, "alloc/logs/main.stdout.0");
   const pid = await eventually("its pid", () => existsSync(log) && Number(readFileSync(log, "utf8")));
   await leaveRunning();
-  writeFileSync(stateFile(allocation, "alloc"), "half a fi");
+  return { allocation, pid };
+}
+
+test.each(["damaged", "missing"])("a task keeps running if the stored allocation is %s", async (how) => {
+  const { allocation, pid } = await leaveService();
+  if (how === "missing") rmSync(stateFile(allocation, "alloc"));
+  else writeFileSync(stateFile(allocation, "alloc"), "half a fi");
   client = await open();
   await runProbe();
   expect(identify(pid)?.pid).toBe(pid);
