@@ -118,6 +118,8 @@ export class SupervisorLink {
         "too_large",
         `the task's arguments and variables exceed ${FRAME_BYTES_MAX} bytes; pass long values in files`,
       );
+    // An allocation whose state was lost starts again with the id of a run that is being discarded.
+    if (this.#discardingOthers) await this.#discardingOthers;
     this.#listeners.set(run.runId, listener);
     const started = (await this.#ask({ op: "start", run })) as Result<RunStatus>;
     if (!started.ok) this.#listeners.delete(run.runId);

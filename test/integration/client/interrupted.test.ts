@@ -156,6 +156,25 @@ test.each(["damaged", "missing"])("a task keeps running if the stored allocation
   expect(identify(pid)?.pid).toBe(pid);
 });
 
+test("an allocation that the node has lost starts again after its old task has been stopped", async () => {
+  const { allocation, pid } = await leaveService();
+  for (const kind of ["alloc", "copy"]) rmSync(stateFile(allocation, kind));
+  // The list of the servers arrives while the supervisor still has the old run.
+  const signal = Reflect.get(SupervisorLink.prototype, "signal");
+  const spy = vi.spyOn(SupervisorLink.prototype, "signal");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(async function (this: SupervisorLink, ...parameters) {
+    await eventually("the start is requested", () => start.mock.calls.length > 0);
+    return signal.apply(this, parameters);
+  });
+  const start = vi.spyOn(SupervisorLink.prototype, "start");
+  onTestFinished(() => start.mockRestore());
+  client = await open();
+  const started = await eventually("the start has been answered", () => start.mock.settledResults[0]?.value);
+  expect(started).toMatchObject({ ok: true, value: { pid: expect.toSatisfy((other) => other !== pid) as number } });
+  expect(identify(pid)).toBeUndefined();
+});
+
 test("an allocation whose state cannot be removed is collected later", async () => {
   await runProbe();
   await eventually("it can be collected", () => client.allocations.endedIds.length === 1);
