@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
 import type { Job } from "#core/model";
@@ -62,6 +62,12 @@ export class JobFiles {
     const job = this.#jobs.get(key);
     if (job) this.#use(key, allocId);
     return ok(job);
+  }
+
+  /** Returns the files from which the next agent would read the jobs of these allocations. */
+  pathsOf(allocIds: readonly string[]): string[] {
+    const used = [...this.#users].filter(([, users]) => allocIds.some((allocId) => users.has(allocId)));
+    return used.flatMap(([key]) => this.#paths(key).findLast(existsSync) ?? []);
   }
 
   /** Removes the jobs that no allocation has used. Call this when all allocations have been read. */

@@ -1,4 +1,5 @@
 import { open } from "node:fs/promises";
+import { dirname } from "node:path";
 import { failureOf, type Logger, type Timers } from "#core/base";
 
 /** The longest time for which a report waits for the disk. */
@@ -6,7 +7,7 @@ const WAIT_MAX_MS = 5_000;
 /** Node has four threads for all file operations, and a disk that hangs must not occupy all of them. */
 const FILES_AT_ONCE = 2;
 
-/** Makes the progress files in one folder survive a power failure, without blocking the event loop. */
+/** Makes the state files of allocations survive a power failure, without blocking the event loop. */
 export class ProgressSync {
   readonly #directory: string;
   readonly #timers: Timers;
@@ -27,9 +28,9 @@ export class ProgressSync {
     this.#requested.delete(path);
   }
 
-  /** Syncs the files and their folder. If that fails or takes too long, it logs the reason and resolves anyway. */
+  /** Syncs the files and their folders. If that fails or takes too long, it logs the reason and resolves anyway. */
   async sync(paths: readonly string[]): Promise<void> {
-    const due = paths.filter((path) => !this.#requested.has(path));
+    const due = [...new Set(paths)].filter((path) => !this.#requested.has(path));
     if (due.length === 0) return;
     for (const path of due) this.#requested.add(path);
     const synced = this.#latest.then(() => this.#syncNow(due));
@@ -50,7 +51,7 @@ export class ProgressSync {
     const problems: (string | undefined)[] = [];
     for (let at = 0; at < paths.length; at += FILES_AT_ONCE)
       problems.push(...(await Promise.all(paths.slice(at, at + FILES_AT_ONCE).map(syncPath))));
-    problems.push(await syncPath(this.#directory));
+    for (const folder of new Set(paths.map(dirname))) problems.push(await syncPath(folder));
     return problems.find((problem) => problem !== undefined);
   }
 }

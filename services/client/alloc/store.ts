@@ -85,9 +85,13 @@ export class AllocStore {
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
   }
 
-  /** Resolves when the progress of these allocations would survive a power failure, or the disk has failed to sync it. */
+  /**
+   * Resolves when the progress of these allocations would survive a power failure, or the disk has failed to sync it.
+   * The allocations and their jobs are synced too, because the next agent cannot use the progress without them.
+   */
   syncProgress(allocIds: readonly string[]): Promise<void> {
-    return this.#sync.sync(allocIds.map((allocId) => this.#path(allocId, PROGRESS_SUFFIX)));
+    const own = allocIds.flatMap((id) => [this.#path(id, ALLOCATION_SUFFIX), this.#path(id, PROGRESS_SUFFIX)]);
+    return this.#sync.sync([...this.#jobs.pathsOf(allocIds), ...own]);
   }
 
   /**
@@ -119,7 +123,6 @@ export class AllocStore {
    */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
-    this.#sync.changed(this.#path(allocId, PROGRESS_SUFFIX));
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
@@ -205,10 +208,10 @@ export class AllocStore {
     this.#unwritten.set(path, body);
   }
 
-  /** Notes that a file no longer has to be written, and runs the callbacks that waited for it. */
+  /** Notes that a file has been written or removed, and runs the callbacks that waited for it. */
   #settle(path: string): void {
-    if (!this.#unwritten.delete(path)) return;
     this.#sync.changed(path);
+    if (!this.#unwritten.delete(path)) return;
     const actions = this.#afterwards.get(path) ?? [];
     this.#afterwards.delete(path);
     for (const act of actions) act();

@@ -55,22 +55,29 @@ async function runProbe(): Promise<void> {
   await reached(probe, "complete");
 }
 
-test("the end of an allocation is synced, file and folder, before it is reported", async () => {
+/** Returns a list that always contains the inodes that had been synced when the latest report arrived. */
+async function syncedAtReport(): Promise<readonly number[]> {
   await using handle = await openFile(config.stateDirectory);
-  const synced: number[] = [];
+  const [synced, atReport]: [number[], number[]] = [[], []];
   const spy = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, "sync");
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(async function (this: FileHandle) {
     fsyncSync(this.fd);
     synced.push((await this.stat()).ino);
   });
-  let syncedAtReport: number[] = [];
-  servers.onUpdate = () => void (syncedAtReport = [...synced]);
+  servers.onUpdate = () => void atReport.push(...synced.splice(0));
+  return atReport;
+}
+
+test("an allocation is synced with its job, its progress and their folders before its end is reported", async () => {
+  const synced = await syncedAtReport();
   const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", "true")]));
   servers.place(allocation);
   await reached(allocation, "complete");
-  const progress = stateFile(allocation, "progress");
-  expect(syncedAtReport.slice(-2)).toEqual([statSync(progress).ino, statSync(dirname(progress)).ino]);
+  const jobs = join(config.stateDirectory, "jobs");
+  const job = join(jobs, readdirSync(jobs).find((name) => name.endsWith(".job.json")) as string);
+  const files = [job, stateFile(allocation, "alloc"), stateFile(allocation, "progress")];
+  for (const path of [...files, ...files.map(dirname)]) expect(synced, path).toContain(statSync(path).ino);
 });
 
 test("a finished allocation with a damaged state does not run again", async () => {
