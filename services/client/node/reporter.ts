@@ -15,7 +15,7 @@ export interface ReporterOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** Makes the stored end of these allocations durable. It must resolve in limited time, even if the disk fails. */
+  /** Makes the stored ends of these allocations and their tasks durable. It resolves in time even if the disk fails. */
   readonly syncEnds?: (allocIds: readonly string[]) => Promise<void>;
 }
 
@@ -136,7 +136,8 @@ export class StatusReporter {
     const batch = [...this.#waiting.values()].slice(0, this.#batchMax);
     for (const update of batch) this.#waiting.delete(update.id);
     const ends = batch.filter(({ clientStatus }) => hasEnded(clientStatus)).map(({ id }) => id);
-    if (ends.length > 0 && this.#options.syncEnds) await this.#options.syncEnds(ends);
+    const due = batch.filter(reportsAnEnd).map(({ id }) => id);
+    if (due.length > 0 && this.#options.syncEnds) await this.#options.syncEnds(due);
     const sent = await this.#options.link.updateAllocations(batch, this.#options.signal);
     if (!sent.ok && !this.#isFailing)
       this.#options.logger.log(
@@ -178,6 +179,11 @@ export class StatusReporter {
  */
 function mayBeTakenLater(code: FailureCode): boolean {
   return retryClass(code) !== "never" || code === "not_found";
+}
+
+/** Whether the allocation or one of its tasks has ended. Neither may run again once the servers know that. */
+function reportsAnEnd({ clientStatus, taskStates }: AllocationUpdate): boolean {
+  return hasEnded(clientStatus) || Object.values(taskStates).some(({ state }) => state === "dead");
 }
 
 /** Returns a string that changes whenever the servers would store something different. */

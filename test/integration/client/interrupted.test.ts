@@ -80,6 +80,15 @@ test("an allocation is synced with its job, its progress and their folders befor
   for (const path of [...files, ...files.map(dirname)]) expect(synced, path).toContain(statSync(path).ino);
 });
 
+test("the end of a task is synced before it is reported, even if its allocation still runs", async () => {
+  const synced = await syncedAtReport();
+  const tasks = [shellTask("short", "true"), shellTask("long", "exec sleep 900")];
+  const allocation = allocationOf(newId(1), jobOf("both", "batch", tasks));
+  servers.place(allocation);
+  await eventually("one task has ended", () => stateOf(allocation, "short")?.state === "dead");
+  expect(synced).toContain(statSync(stateFile(allocation, "alloc")).ino);
+});
+
 test("a finished allocation with a damaged state does not run again", async () => {
   const output = join(dirname(config.stateDirectory), "runs");
   const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", `echo run >>${output}`)]));
