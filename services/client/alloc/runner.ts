@@ -320,7 +320,7 @@ export class AllocRunner {
     return open.map((machine) => this.#task(machine.spec.name).claimedRun);
   }
 
-  /** Call this before `begin` if the progress was lost. Each task then continues with its latest run in `runIds`. */
+  /** Call this before `begin` or `resume`. Each task whose progress was lost continues with its latest run in `runIds`. */
   adopt(runIds: readonly string[]): void {
     for (const task of this.#tasks.values()) task.adopt(runIds);
   }

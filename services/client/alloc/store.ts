@@ -10,6 +10,7 @@ import { ProgressSync } from "./progress-sync.ts";
 const ALLOCATION_SUFFIX = ".alloc.json";
 const COPY_SUFFIX = ".copy.json";
 const PROGRESS_SUFFIX = ".progress.json";
+const ENDS_SUFFIX = ".ends.json";
 const RETRY_MS = 1_000;
 /** The maximum number of records that are appended to a progress file before the file is rewritten. */
 const APPENDS_MAX = 7;
@@ -47,6 +48,8 @@ export class AllocStore {
   readonly #afterwards = new Map<string, (() => void)[]>();
   /** The number of changes that may still be appended to the progress file of each allocation. */
   readonly #appendsLeft = new Map<string, number>();
+  /** The number of ended tasks in the file of each allocation's ends. */
+  readonly #endCounts = new Map<string, number>();
   readonly #sync: ProgressSync;
   #retry: TimerHandle | undefined;
   #isClosed = false;
@@ -78,11 +81,24 @@ export class AllocStore {
    */
   writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
+    this.#writeEnds(allocId, progress);
     if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
     this.#sync.changed(path);
     const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
+  }
+
+  /**
+   * Keeps a copy of the progress of ended tasks. The others are found through their runs if the progress is lost, but an
+   * ended task has no run and would start again.
+   */
+  #writeEnds(allocId: string, progress: AllocSnapshot): void {
+    const ended = Object.entries(progress.tasks).filter(([, { phase }]) => phase === "dead");
+    if (ended.length === (this.#endCounts.get(allocId) ?? 0)) return;
+    const ends: AllocSnapshot = { ...progress, tasks: Object.fromEntries(ended) };
+    this.#endCounts.set(allocId, ended.length);
+    this.#write(this.#path(allocId, ENDS_SUFFIX), ends);
   }
 
   /**
@@ -123,7 +139,8 @@ export class AllocStore {
    */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
-    for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, PROGRESS_SUFFIX]) {
+    this.#endCounts.delete(allocId);
+    for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, ENDS_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
       this.#settle(path);
@@ -136,7 +153,6 @@ export class AllocStore {
    * fails, because ignoring the file would kill tasks that only the other version can manage.
    */
   readAll(): Result<readonly StoredAlloc[]> {
-    const { logger } = this.#options;
     const stored: StoredAlloc[] = [];
     const names = readdirSync(this.#directory).map((name) => name.replace(COPY_SUFFIX, ALLOCATION_SUFFIX));
     const allocationNames = new Set(names.filter((name) => name.endsWith(ALLOCATION_SUFFIX)));
@@ -144,17 +160,27 @@ export class AllocStore {
     for (const name of allocationNames) {
       const allocation = this.#readAllocation(name);
       if (!allocation.ok) return allocation;
-      const progressName = name.replace(ALLOCATION_SUFFIX, PROGRESS_SUFFIX);
-      const progress = readOrSetAside(join(this.#directory, progressName), VERSIONS, logger);
+      const allocId = name.slice(0, -ALLOCATION_SUFFIX.length);
+      const progress = this.#readProgress(allocId);
       if (!progress.ok) return progress;
       if (allocation.value === undefined) continue;
-      const decoded = this.#withJob(name.slice(0, -ALLOCATION_SUFFIX.length), allocation.value);
+      const decoded = this.#withJob(allocId, allocation.value);
       if (!decoded.ok) return decoded;
       if (decoded.value)
         stored.push({ allocation: decoded.value, progress: progress.value as AllocSnapshot | undefined });
     }
     this.#jobs.removeUnused();
     return ok(stored);
+  }
+
+  /** Reads the progress of an allocation, or only that of its ended tasks if the file is damaged or missing. */
+  #readProgress(allocId: string): Result<unknown> {
+    const read = (suffix: string) => readOrSetAside(this.#path(allocId, suffix), VERSIONS, this.#options.logger);
+    const progress = read(PROGRESS_SUFFIX);
+    if (!progress.ok || progress.value !== undefined) return progress;
+    const ends = read(ENDS_SUFFIX);
+    if (ends.ok && ends.value !== undefined) this.#write(this.#path(allocId, PROGRESS_SUFFIX), ends.value);
+    return ends;
   }
 
   /** Returns a stored allocation with its job, or undefined if the job is lost. */
@@ -180,7 +206,8 @@ export class AllocStore {
   /** Removes the remaining files of allocations that an earlier agent was removing when it was killed. */
   #finishRemovals(allocationNames: ReadonlySet<string>): void {
     for (const name of readdirSync(this.#directory)) {
-      const isLeft = name.endsWith(PROGRESS_SUFFIX) && !allocationNames.has(name.replace(/\..*/, ALLOCATION_SUFFIX));
+      const isProgress = name.endsWith(PROGRESS_SUFFIX) || name.endsWith(ENDS_SUFFIX);
+      const isLeft = isProgress && !allocationNames.has(name.replace(/\..*/, ALLOCATION_SUFFIX));
       // A `.new` file is an incomplete write of an agent that was killed.
       if (isLeft || name.endsWith(".new")) rmSync(join(this.#directory, name), { force: true });
     }

@@ -121,8 +121,9 @@ export class TaskRunner implements TaskControl {
     return this.runId(hasProcess || phase === "starting" ? run : run + 1);
   }
 
-  /** Makes the task continue with the latest of its runs among `runIds`, if there is one. */
+  /** Makes a task that knows of no run continue with the latest of its runs among `runIds`, if there is one. */
   adopt(runIds: readonly string[]): void {
+    if (this.#machine.run > 0) return;
     const prefix = runPrefixOf(this.#allocId, this.name);
     const runs = runIds.filter((id) => id.startsWith(prefix)).map((id) => Number(id.slice(prefix.length)));
     this.#machine.continueWith(Math.max(1, ...runs.filter(Number.isSafeInteger)));

@@ -117,7 +117,7 @@ export class Allocations {
       if (!created.ok && created.failure.code === "io") return created;
       if (!created.ok) continue;
       const runner = created.value;
-      if (progress === undefined) runner.adopt((leftRuns ??= this.#leftRuns()));
+      if (!runner.isDone) runner.adopt((leftRuns ??= this.#leftRuns()));
       // A finished allocation is reported again, because the last agent may have died between recording and reporting
       // its end.
       if (runner.isDone) this.#changed(runner.report);

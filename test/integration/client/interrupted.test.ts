@@ -191,6 +191,22 @@ test("an allocation that the node has lost starts again after its old task has b
   expect(identify(pid)).toBeUndefined();
 });
 
+test.each(["", "exec sleep 900"])("finished tasks do not run again if the progress is damaged (%j)", async (rest) => {
+  const output = join(dirname(config.stateDirectory), "runs");
+  const tasks = [shellTask("short", `echo run >>${output}`), shellTask("other", rest)];
+  const allocation = allocationOf(newId(1), jobOf("once", "batch", tasks));
+  const states = () => ["short", "other"].map((task) => stateOf(allocation, task)?.state).join();
+  const isSettled = () => states() === (rest === "" ? "dead,dead" : "dead,running");
+  servers.place(allocation);
+  await eventually("the short tasks have ended", isSettled);
+  await leaveRunning();
+  writeFileSync(stateFile(allocation, "progress"), "half a fi");
+  servers.updates.clear();
+  client = await open();
+  await eventually("the states are as before", isSettled);
+  expect(readFileSync(output, "utf8")).toEqual("run\n");
+});
+
 test("an allocation whose state cannot be removed is collected later", async () => {
   await runProbe();
   await eventually("it can be collected", () => client.allocations.endedIds.length === 1);
