@@ -8,6 +8,7 @@ import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import { sleep } from "#client/waiting";
 import { desiredStateKey } from "./desired-state.ts";
+import { isOfEarlierNode, onThisNode, stopEarlierNode } from "./earlier-node.ts";
 import { groupIn, isInTheWayOf, needsNodeAlone } from "./occupancy.ts";
 import type { RegionMemory } from "./region-memory.ts";
 
@@ -125,6 +126,7 @@ export class Allocations {
       else this.#resume(runner);
     }
     for (const runner of fresh) this.#begin(runner);
+    stopEarlierNode(this.all, this.#options.environment);
     for (const allocId of ended) this.#options.store.remove(allocId);
     // Batches wait for this cleanup. The servers may send an abandoned allocation again, and its hooks must not run
     // while they are being undone.
@@ -179,7 +181,7 @@ export class Allocations {
     for (const allocation of batch.changed.toSorted((one, other) => rank(one) - rank(other))) {
       // The next agent gets the remaining allocations from the servers.
       if (this.#isDetached) return;
-      this.#take(allocation, batch.traceParents?.[allocation.evalId]);
+      this.#take(onThisNode(allocation, this.#options.environment), batch.traceParents?.[allocation.evalId]);
       if (clock.monotonicMs() < endMs) continue;
       await sleep(timers, 0);
       endMs = clock.monotonicMs() + SLICE_MS;
@@ -238,7 +240,8 @@ export class Allocations {
     const listed = new Set(batch.changed.map((allocation) => allocation.id));
     let seenIndex = 0;
     for (const { allocation } of this.all) seenIndex = Math.max(seenIndex, allocation.allocModifyIndex);
-    return this.#options.region.ended(listed, [...this.#runners.keys()], batch, seenIndex);
+    const own = [...this.#runners].flatMap(([id, one]) => (isOfEarlierNode(one, this.#options.environment) ? [] : id));
+    return this.#options.region.ended(listed, own, batch, seenIndex);
   }
 
   /** Sends the data of an ended allocation to its replacement on another node. */

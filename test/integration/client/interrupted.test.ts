@@ -152,9 +152,9 @@ test("a stop that was stored but not yet carried out is completed by the next ag
 });
 
 /** Starts a service, and leaves it running without an agent. */
-async function leaveService(more: Partial<Allocation> = {}): Promise<{ allocation: Allocation; pid: number }> {
+async function leaveService(): Promise<{ allocation: Allocation; pid: number }> {
   const job = jobOf("lasting", "service", [shellTask("main", "echo $$; exec sleep 900")]);
-  const allocation = allocationOf(newId(1), job, more);
+  const allocation = allocationOf(newId(1), job);
   servers.place(allocation);
   await reached(allocation, "running");
   const log = join(config.allocDirectory, allocation.id, "alloc/logs/main.stdout.0");
@@ -205,6 +205,17 @@ test.each(["", "exec sleep 900"])("finished tasks do not run again if the progre
   client = await open();
   await eventually("the states are as before", isSettled);
   expect(readFileSync(output, "utf8")).toEqual("run\n");
+});
+
+test("a machine that has become a new node stops the tasks of the old one", async () => {
+  const { pid } = await leaveService();
+  rmSync(join(config.stateDirectory, "node.json"));
+  servers = new RememberingServers();
+  servers.lease = { ...servers.lease, known: false };
+  client = await open();
+  await eventually("the node is ready", () => client.isReady);
+  expect(client.node.statusDescription).toBe("");
+  await eventually("the task has ended", () => identify(pid) === undefined);
 });
 
 test("an allocation whose state cannot be removed is collected later", async () => {
