@@ -4,6 +4,7 @@ import { type FileHandle, open as openFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Allocation, Task } from "#core/model";
+import { canCreateCgroups } from "#client/cgroup";
 import { type ClientConfig, ClientNode } from "#client/node";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
@@ -217,6 +218,20 @@ test("a machine that has become a new node stops the tasks of the old one", asyn
   expect(client.node.statusDescription).toBe("");
   await eventually("the task has ended", () => identify(pid) === undefined);
 });
+
+test.runIf(process.getuid?.() === 0 && canCreateCgroups())(
+  "a task that the supervisor no longer knows does not keep running beside its next run",
+  async () => {
+    const { allocation, pid } = await leaveService();
+    const directory = join(config.stateDirectory, "supervisor");
+    new SupervisorLink({ directory, timers: realTimers, logger }).end();
+    rmSync(directory, { recursive: true });
+    onTestFinished(() => void (identify(pid) && process.kill(pid)));
+    client = await open();
+    await eventually("the run counts as ended", () => stateOf(allocation, "main")?.state !== "running");
+    await eventually("its process has ended", () => identify(pid) === undefined);
+  },
+);
 
 test("an allocation whose state cannot be removed is collected later", async () => {
   await runProbe();

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { err, type Failure, ok, type Result } from "#core/base";
-import { canCreateCgroups, cgroupUsage } from "#client/cgroup";
+import { canCreateCgroups, cgroupUsage, removeCgroup } from "#client/cgroup";
 import {
   type Driver,
   type DriverCapabilities,
@@ -88,7 +88,9 @@ export abstract class SupervisedDriver implements Driver {
 
   async release(runId: string): Promise<void> {
     this.#runs.delete(runId);
-    await this.context.supervisor.release(runId);
+    const released = this.context.supervisor.release(runId);
+    // If the files of the run were lost, its processes may still exist, and only their control group leads to them.
+    await Promise.all([released, this.context.ownUid === 0 && removeCgroup(this.cgroupOf(runId))]);
   }
 
   forgetOthers(claimed: ReadonlySet<string>): Promise<void> {
