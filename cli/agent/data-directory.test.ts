@@ -3,7 +3,11 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { openDataDirectory } from "./data-directory.ts";
+import { orThrow } from "#core/base";
+import { collectLog, LogWriter } from "#core/log";
+import { RealDisk } from "#server/log";
+import { systemRandom } from "#cli/platform";
+import { openDataDirectory, serverIdentity } from "./data-directory.ts";
 
 test.runIf(process.getuid?.() === 0)("an agent leaves no files in the data directory of another user", () => {
   const root = mkdtempSync(join(tmpdir(), "drover-data-"));
@@ -60,4 +64,22 @@ test.runIf(process.getuid?.() === 0)("a data directory that exists can be opened
     execFileSync("umount", ["--lazy", root]);
     for (const folder of [root, used]) rmSync(folder, { recursive: true });
   }
+});
+
+test.for(["missing", "empty"])("a server whose identity is %s says how to restore it from the log", (how) => {
+  const root = mkdtempSync(join(tmpdir(), "drover-data-"));
+  const directory = orThrow(openDataDirectory(root, {}));
+  const identity = orThrow(serverIdentity(directory, systemRandom));
+  const disk = new RealDisk(directory.raft);
+  const { recovery } = orThrow(collectLog(disk, identity, 0));
+  void new LogWriter(disk, { identity, segmentBytes: 1024 * 1024 }, recovery, 0);
+  disk.close();
+  const path = join(root, "server", "identity.json");
+  if (how === "missing") rmSync(path);
+  else writeFileSync(path, "");
+  const refused = serverIdentity(directory, systemRandom);
+  expect(refused.ok).toBe(false);
+  writeFileSync(path, /\{.*\}/.exec(refused.ok ? "" : (refused.failure.hint ?? ""))?.[0] ?? "");
+  expect(serverIdentity(directory, systemRandom)).toMatchObject({ value: { ...identity, incarnation: 2 } });
+  rmSync(root, { recursive: true });
 });

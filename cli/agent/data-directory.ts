@@ -2,8 +2,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, statSync,
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { err, failureOf, ok, type Random, type Result, uuidFrom } from "#core/base";
+import { readSegmentHeaders } from "#core/log";
 import { syncFolder } from "#client/state";
-import { isOutOfSpace } from "#server/log";
+import { isOutOfSpace, RealDisk } from "#server/log";
 import { lockDataDirectory } from "./data-lock.ts";
 
 const LAYOUT_VERSION = 1;
@@ -149,6 +150,8 @@ export function serverIdentity(directory: DataDirectory, random: Random): Result
   const path = join(directory.root, "server", "identity.json");
   try {
     const known = existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as ServerIdentity) : undefined;
+    const hint = known ? undefined : restorationHint(directory);
+    if (hint) return err("corrupt", `${path} is missing, but the server already has a log`, { hint });
     const identity = {
       clusterId: known?.clusterId ?? uuidFrom(random),
       serverId: known?.serverId ?? uuidFrom(random),
@@ -160,8 +163,27 @@ export function serverIdentity(directory: DataDirectory, random: Random): Result
     if (isOutOfSpace(error))
       return err("io", `${path}: ${failureOf(error).message}`, { hint: roomHint(directory.root) });
     return err("corrupt", `${path}: ${failureOf(error).message}`, {
-      hint: "this file contains the identity of the server; restore it, or start with an empty data_dir",
+      hint:
+        restorationHint(directory) ??
+        "this file contains the identity of the server; restore it, or start with an empty data_dir",
     });
+  }
+}
+
+/**
+ * Says how to restore the identity that the log names, if there is a readable log. The agent does not adopt that identity
+ * itself, because the log may be a copy from a server that still runs.
+ */
+function restorationHint({ raft }: DataDirectory): string | undefined {
+  const disk = new RealDisk(raft);
+  try {
+    const headers = readSegmentHeaders(disk, undefined);
+    const owner = headers.ok ? headers.value.readable.at(-1)?.identity : undefined;
+    return owner && `if ${raft} is the log of this server, write this line into the file: ${JSON.stringify(owner)}`;
+  } catch {
+    return undefined;
+  } finally {
+    disk.close();
   }
 }
 

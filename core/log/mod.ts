@@ -11,6 +11,7 @@
  * seeded with the cluster, the server and the segment, so that old records in a recycled file are never accepted.
  */
 export { type LaidOutBatch, layOutBatch, type LogBatch } from "./batch.ts";
+export { readSegmentHeaders } from "./chain.ts";
 export { type CollectedLog, collectLog } from "./collect.ts";
 export { type Disk, type LogIdentity, segmentName, SLOTS_NAME, spareName, SPARES_MAX } from "./disk.ts";
 export { type EntryRecords, entryRecordsBytes, layOutEntries, type LogEntry } from "./entry-records.ts";
