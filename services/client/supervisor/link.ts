@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";
 import { constants } from "node:os";
 import { dirname } from "node:path";
@@ -8,6 +8,7 @@ import { sleep } from "#client/waiting";
 import {
   isPrivate,
   readNumber,
+  recordedRuns,
   runPlaces,
   supervisorEntry,
   supervisorPlaces,
@@ -106,8 +107,7 @@ export class SupervisorLink {
 
   /** The ids of all runs, according to their files. */
   get runIds(): readonly string[] {
-    const names = existsSync(this.#places.runs) ? readdirSync(this.#places.runs) : [];
-    return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+    return recordedRuns(this.#places.runs);
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {

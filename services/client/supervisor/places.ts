@@ -3,6 +3,7 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
@@ -69,7 +70,7 @@ export interface RunPlaces {
   readonly stdout: string;
   readonly stderr: string;
   readonly record: string;
-  /** The record as it was when the shell had started. It is used if `record` is damaged. */
+  /** The record as it was when the shell had started. It is used if `record` is damaged or missing. */
   readonly copy: string;
   readonly shell: string;
   readonly pid: string;
@@ -88,6 +89,12 @@ export function runPlaces(runs: string, runId: string): RunPlaces {
     pid: `${base}.pid`,
     exit: `${base}.exit`,
   };
+}
+
+/** Lists the runs that have a record or its copy. */
+export function recordedRuns(runs: string): string[] {
+  const names = existsSync(runs) ? readdirSync(runs) : [];
+  return [...new Set(names.flatMap((name) => /^(.+)\.(?:json|copy)$/.exec(name)?.[1] ?? []))];
 }
 
 /** Returns the built program of the supervisor, even if this module runs from TypeScript. */

@@ -128,11 +128,10 @@ export class Run {
     const places = runPlaces(runs, runId);
     const read = readRecord(places, runId);
     if (!read.ok) return read;
-    if (read.value === undefined) return err("not_found", `no record of run ${runId}`);
     const run = new Run(places, read.value, watcher, mover);
     // After a reboot, the shell's file proves nothing, because a power failure may have emptied it.
     if (run.#record.boot !== bootId()) return ok(run);
-    if (readNumber(places.shell) === undefined) {
+    if (readNumber(places.shell) === undefined && !(read.value.shell && isSame(read.value.shell))) {
       // The last supervisor died before it started the shell. The agent will request the run again.
       run.forget();
       return err("cancelled", `run ${runId} was never started`);
@@ -384,11 +383,11 @@ function explainSpawn(cwd: string, failure: Error): string {
   }
 }
 
-/** Reads the record of a run, or its copy if the record is damaged. */
-function readRecord(places: RunPlaces, runId: string): Result<RunRecord | undefined> {
+/** Reads the record of a run, or its copy if the record is damaged or missing. */
+function readRecord(places: RunPlaces, runId: string): Result<RunRecord> {
   const read = readChecked(places.record, RECORD_VERSIONS);
-  if (read.ok) return ok(read.value?.body as RunRecord | undefined);
-  if (read.failure.code !== "corrupt") return read;
+  if (read.ok && read.value) return ok(read.value.body as RunRecord);
+  if (!read.ok && read.failure.code !== "corrupt") return read;
   const copy = readChecked(places.copy, RECORD_VERSIONS);
   return ok(copy.ok && copy.value ? (copy.value.body as RunRecord) : lostRecord(runId));
 }

@@ -1,4 +1,4 @@
-import { existsSync, type FSWatcher, mkdirSync, readdirSync, rmSync, watch } from "node:fs";
+import { existsSync, type FSWatcher, mkdirSync, rmSync, watch } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { dirname } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
@@ -6,7 +6,7 @@ import { assert, err, failureOf, ok, product, type Result } from "#core/base";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
 import type { Mover } from "./pipe.ts";
-import { findTool, isPrivate, type SupervisorPlaces } from "./places.ts";
+import { findTool, isPrivate, recordedRuns, type SupervisorPlaces } from "./places.ts";
 import {
   type Answer,
   encodeFrame,
@@ -109,11 +109,10 @@ export class Supervisor implements RunWatcher {
   }
 
   #recoverAll(): void {
-    for (const name of readdirSync(this.#places.runs)) {
-      if (!name.endsWith(".json")) continue;
-      const run = Run.recover(this.#places.runs, name.slice(0, -".json".length), this, this.#tools.mover);
+    for (const runId of recordedRuns(this.#places.runs)) {
+      const run = Run.recover(this.#places.runs, runId, this, this.#tools.mover);
       if (run.ok) this.#runs.set(run.value.status.runId, run.value);
-      else if (run.failure.code !== "cancelled") process.stderr.write(`${name}: ${run.failure.message}\n`);
+      else if (run.failure.code !== "cancelled") process.stderr.write(`${runId}: ${run.failure.message}\n`);
     }
     this.#checkAll();
   }

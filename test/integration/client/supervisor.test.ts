@@ -208,7 +208,7 @@ test("a task continues if its shell is killed, and its exit is reported as unkno
 test("a run without a record is reported as lost", async () => {
   const task = await start("wiped", "exec sleep 100");
   const { runs } = supervisorPlaces(join(directory, "supervisor"));
-  rmSync(join(runs, "wiped.json"));
+  for (const name of ["wiped.json", "wiped.copy"]) rmSync(join(runs, name));
   process.kill((supervisorIdentity() as ProcessIdentity).pid, "SIGKILL");
   expect(await exitOf("wiped")).toMatchObject({ code: -1, unknownCause: "the supervisor's record of the run is gone" });
   process.kill(task.pid, "SIGKILL");
@@ -415,11 +415,15 @@ test("logs are rotated, and the oldest file is deleted", async () => {
   expect(files.map((name) => log(name).length)).toEqual([1048576, 1048576, 1048576]);
 });
 
-test("the next supervisor takes over a run whose record is damaged", async () => {
+test.each([
+  ["record is damaged", "json", (path: string) => writeFileSync(path, "half a fi")],
+  ["record is missing", "json", rmSync],
+  ["shell file is missing", "shell", rmSync],
+])("the next supervisor takes over a run whose %s", async (_, suffix, harm) => {
   const go = join(directory, "go");
   await start("damaged", `until [ -e ${go} ]; do sleep 0.05; done; echo still read; exit 7`);
   const before = await listed();
-  writeFileSync(join(directory, "supervisor", "runs", "damaged.json"), "half a fi");
+  harm(join(directory, "supervisor", "runs", `damaged.${suffix}`));
   const supervisor = link.end();
   await eventually("the supervisor is gone", () => supervisor === undefined || !isSame(supervisor));
   link = newLink();
