@@ -25,11 +25,12 @@ export async function startAgent(
   const checked = checkDevFolders(options);
   if (!checked.ok) return checked;
   if (options.isDev) await reapDeadDevRuns(systemTimers, logger);
-  const root = options.isDev && options.dataDir === "" ? devDirectory() : options.dataDir;
+  const isTemporary = options.isDev && options.dataDir === "";
+  const root = isTemporary ? devDirectory() : options.dataDir;
   const owned = options.clientEnabled ? checkClientOwner(root) : ok(undefined);
   if (!owned.ok) return owned;
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
-  const directory = openDataDirectory(root, { state, alloc });
+  const directory = openDataDirectory(root, { state, alloc }, { isTemporary });
   if (!directory.ok) return directory;
   const marked = markDevFolders(options, directory.value);
   if (!marked.ok) return marked;

@@ -5,7 +5,7 @@ import { err, failureOf, ok, type Random, type Result, uuidFrom } from "#core/ba
 import { readSegmentHeaders } from "#core/log";
 import { syncFolder } from "#client/state";
 import { isOutOfSpace, RealDisk } from "#server/log";
-import { lockDataDirectory } from "./data-lock.ts";
+import { lockDataDirectory, takeNumberedLock } from "./data-lock.ts";
 
 const LAYOUT_VERSION = 1;
 const VERSION_FILE = "version";
@@ -44,6 +44,7 @@ export function devDirectory(): string {
 export function openDataDirectory(
   root: string,
   overrides: { readonly state?: string | undefined; readonly alloc?: string | undefined },
+  { isTemporary = false } = {},
 ): Result<DataDirectory> {
   try {
     makeFolder(root, 0o711);
@@ -52,7 +53,8 @@ export function openDataDirectory(
     const clientState = overrides.state ?? join(root, "client");
     const foreign = foreignState(root, clientState);
     if (foreign !== undefined) return refuseForeign(foreign);
-    const locked = lockDataDirectory(root);
+    // No other container knows a new temporary folder, so the start need not wait for the kernel's lock.
+    const locked = isTemporary ? takeNumberedLock(root) : lockDataDirectory(root);
     if (!locked.ok) return locked;
     const version = readVersion(join(root, VERSION_FILE));
     if (version > LAYOUT_VERSION) {

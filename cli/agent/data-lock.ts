@@ -46,7 +46,7 @@ function inUse(root: string, user: string): Result<never> {
  * can therefore succeed. The highest lock is never removed: a slow process may still create a lock with a lower number,
  * and must then see that it has lost.
  */
-function takeNumberedLock(root: string): Result<void> {
+export function takeNumberedLock(root: string): Result<void> {
   const folder = statSync(root).ino;
   for (;;) {
     const newest = newestLock(root);
