@@ -18,7 +18,7 @@ interface Term {
   readonly meter: SchedulingMeter | undefined;
 }
 
-type Log = Pick<Consensus, "store" | "propose">;
+type Log = Pick<Consensus, "store" | "propose" | "writeWaitMs">;
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
   readonly afterInput: (run: () => void) => void;
   readonly endUnderway?: PlanApplierPorts["endUnderway"];
@@ -91,9 +91,10 @@ export class LeaderPart {
     const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
     const workReady = (): void => this.schedulers.wake();
     const nextTurn = (): Promise<void> => new Promise(afterInput);
+    const writeWaitMs = (): number => this.#log.writeWaitMs;
     const leaderPorts = { store, propose, workReady, nextTurn, clock, timers, random, logger: logger.child("leader") };
     const term: Term = {
-      leader: new Leader({ ...leaderPorts, witness: this.#witness }, this.#options),
+      leader: new Leader({ ...leaderPorts, witness: this.#witness, writeWaitMs }, this.#options),
       applier: new PlanApplier({ store, propose, endUnderway, random, logger: logger.child("plans") }),
       meter: telemetry && new SchedulingMeter(telemetry, this.traceLinks, state),
     };

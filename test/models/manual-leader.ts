@@ -38,6 +38,8 @@ export class ManualLeader {
   readonly nodeChanges: NodeChanges;
   readonly commands: Command[] = [];
   plans: "applied" | "held" | "refused" = "applied";
+  /** The time for which the leader is told that its log has kept a write waiting. */
+  writeWaitMs = 0;
   readonly #machine = new StateMachine(new Store());
   readonly #applier: PlanApplier;
   readonly #workers: readonly Worker[];
@@ -50,7 +52,8 @@ export class ManualLeader {
     const common = { store: () => this.store, propose: (command: Command) => this.propose(command), clock, random };
     const workReady = (): void => this.#workers.forEach((worker) => worker.wake());
     const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-    this.leader = new Leader({ ...common, workReady, nextTurn, witness, timers: clock, logger }, options);
+    const writeWaitMs = (): number => this.writeWaitMs;
+    this.leader = new Leader({ ...common, workReady, writeWaitMs, nextTurn, witness, timers: clock, logger }, options);
     this.#applier = new PlanApplier({ ...common, logger, endUnderway: (id) => this.nodes.endUnderway(id) });
     const ports: WorkerPorts = {
       ...common,

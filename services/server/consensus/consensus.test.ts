@@ -274,3 +274,15 @@ test("a type of entry is written only when every server knows it", async () => {
   await Promise.resolve();
   expect([log.held.length, consensus.hasOlderServers]).toEqual([1, false]);
 });
+
+test("the wait of the oldest write is known until the log has made it durable", async () => {
+  const { consensus, log, time, turn } = await leading();
+  const written = consensus.proposeEntry(entry(1));
+  await time.pass(7000);
+  expect(consensus.writeWaitMs).toBe(7000);
+  turn();
+  log.sync();
+  turn();
+  await written;
+  expect(consensus.writeWaitMs).toBe(0);
+});

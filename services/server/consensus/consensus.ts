@@ -294,6 +294,11 @@ export class Consensus {
     });
   }
 
+  /** The time for which the oldest unanswered write has waited, or 0 if there is none. */
+  get writeWaitMs(): number {
+    return this.#proposals.waitMs(this.#ports.clock.monotonicMs());
+  }
+
   /** Proposes all commands of this turn together. */
   #proposeGathered(): void {
     const commands = this.#gathered;
@@ -305,7 +310,7 @@ export class Consensus {
     if (refusal !== undefined) return waiting.forEach((settle) => settle(refusal));
     const id = this.#nextRequest++;
     const bytes = commands.reduce((sum, command) => sum + command.length, 0);
-    this.#proposals.add({ id, bytes, waiting }, this.#raft.lastIndex);
+    this.#proposals.add({ id, bytes, waiting, sinceMs: this.#ports.clock.monotonicMs() }, this.#raft.lastIndex);
     this.#step({ type: "propose", id, commands });
   }
 

@@ -15,6 +15,8 @@ interface Proposal {
   readonly id: RequestId;
   readonly bytes: number;
   readonly waiting: readonly Settle[];
+  /** The time of the proposal on the monotonic clock. */
+  readonly sinceMs: number;
 }
 
 /** The proposals that have not been answered yet, and the results of their entries. */
@@ -29,6 +31,11 @@ export class Proposals {
   /** The total size of the entries whose callers wait for an answer. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Returns the time for which the oldest proposal has waited, or 0 if none waits. */
+  waitMs(nowMs: number): number {
+    return nowMs - (this.#open[0]?.sinceMs ?? nowMs);
   }
 
   /** Adds a proposal. Its entries will come after `lastIndex`. */

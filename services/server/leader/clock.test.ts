@@ -198,3 +198,15 @@ describe("a new leader that finds a wait of stop_on_client_after", () => {
     expect(await statusAfter(server, MINUTE_MS)).toBe("unknown");
   });
 });
+
+test("a rollout does not fail at its progress deadline until nodes could report after a stall of the log", async () => {
+  const server = await region(0);
+  await pass(server, 9 * MINUTE_MS);
+  server.writeWaitMs = 6000;
+  await pass(server, 2 * MINUTE_MS);
+  server.writeWaitMs = 0;
+  await pass(server, 15_000);
+  expect(statusOf(server)).toBe("running");
+  await pass(server, 15_000);
+  expect(statusOf(server)).toBe("failed");
+});

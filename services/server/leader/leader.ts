@@ -42,6 +42,8 @@ import type { SilenceWitness } from "./silence-witness.ts";
 const TICK_MS = 250;
 /** If a tick is later than this, the process was suspended or overloaded, and could not receive heartbeats. */
 const PAUSE_MS = 1000;
+/** If a write has waited for longer than this, the log has stalled, and the reports of nodes do not reach the state. */
+const STALL_MS = 5000;
 /** The pause before the leader tries again to mark a node as down, if that could not be written. */
 const LOSE_AGAIN_MS = 5000;
 /** The maximum time that one tick spends on silent nodes. Each such node needs an evaluation for each of its jobs. */
@@ -66,6 +68,8 @@ export interface LeaderPorts extends GarbagePorts {
   /** Called when there may be an evaluation to process. */
   readonly workReady: () => void;
   readonly witness: SilenceWitness;
+  /** Returns the time for which the oldest unanswered write to the log has waited. */
+  readonly writeWaitMs: () => number;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
@@ -293,6 +297,7 @@ class Duties {
     const lateMs = nowMs - this.#lastTickMs - TICK_MS;
     this.#lastTickMs = nowMs;
     if (lateMs > PAUSE_MS) this.#excusePause(lateMs);
+    if (lateMs > PAUSE_MS || this.#ports.writeWaitMs() > STALL_MS) this.#postponeDeadlines();
     this.#writeAgain();
     this.#failExhausted(this.broker.tick(nowMs).exhausted);
     void this.absenceDates.correct();
@@ -353,6 +358,10 @@ class Duties {
       pauseMs: Math.round(lateMs),
     });
     this.#heartbeats.postpone(lateMs + this.#options.heartbeatGraceMs);
+  }
+
+  /** Keeps rollouts and drains from acting on a state in which the latest reports are missing. */
+  #postponeDeadlines(): void {
     this.#deployments.postpone(this.#ports.clock.nowMs());
     this.#drainer.postpone(this.#ports.store(), this.#ports.clock.nowMs());
   }
