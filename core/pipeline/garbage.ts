@@ -11,7 +11,15 @@ import {
   type Job,
   type Node,
 } from "#core/model";
-import { finishedWorkFinder, isBroken, isDiskAwaited, mayStillRun, rowKey, type Store } from "#core/store";
+import {
+  finishedWorkFinder,
+  hasFinishedBeforeStop,
+  isBroken,
+  isDiskAwaited,
+  mayStillRun,
+  rowKey,
+  type Store,
+} from "#core/store";
 
 /** The minimum age at which finished rows may be removed. A forced collection uses zero. */
 export interface GarbageRules {
@@ -123,7 +131,7 @@ function isSuperseded(store: Store, slot: number): boolean {
   const { allocations } = store;
   const client = allocations.clientAt(slot);
   if (allocations.desiredAt(slot) === "run" || !hasEnded(client) || client === "failed") return false;
-  if (isDiskAwaited(store, slot)) return false;
+  if (isDiskAwaited(store, slot) || hasFinishedBeforeStop(store, slot)) return false;
   return allocations.columns.isReplaced.get(slot) === 1 || allocations.jobAt(slot).type === "system";
 }
 

@@ -1,6 +1,6 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
-import { type Reunion, reunite } from "./absence.ts";
+import { type Reunion, reunite, whereaboutsOf } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
 import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
 import { type UpdateKind, updateKind } from "./changes.ts";
@@ -62,7 +62,7 @@ export function reconcileGroup(
   const kindOf = kindFinder(job, group);
   const isStep = (slot: number): boolean => kindOf(store.allocations.jobAt(slot)) === "destructive";
   const isCanary = (slot: number): boolean => rollout !== undefined && isOnTrial(rollout, slot);
-  const holders = holdersAmong(store, job, slots, moment);
+  const holders = withFinishedWork(store, holdersAmong(store, job, slots, moment), slots, moment);
   const reunion = reunite(store, slots, holders, { ...moment, group, isOutdated: isStep, isCanary });
   const kept = keptAfter(holders, reunion);
   const broken = findBroken(store, kept, moment, rollout);
@@ -257,6 +257,26 @@ function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone
   const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
   const newest = new Map(holders.toSorted(byNameIndex(store)).map((slot) => [nameOf(slot), slot]));
   return holders.filter((slot) => !isEarlier(slot) || newest.get(nameOf(slot)) === slot);
+}
+
+/**
+ * Gives the names that would get a new allocation back to stopped allocations that turn out to have done their work.
+ * This happens if the node reported too late, and the replacement has found no room or was lost too.
+ */
+function withFinishedWork(
+  store: Store,
+  holders: readonly number[],
+  slots: readonly number[],
+  { isDone, nowMs }: Circumstances,
+): readonly number[] {
+  const { allocations } = store;
+  const finished = slots.filter((slot) => allocations.desiredAt(slot) !== "run" && isDone(slot));
+  if (finished.length === 0) return holders;
+  const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
+  const byName = new Map(finished.map((slot) => [nameOf(slot), slot]));
+  for (const slot of holders)
+    if (!allocations.isLiveAt(slot) || whereaboutsOf(store, slot, nowMs) !== "lost") byName.delete(nameOf(slot));
+  return [...holders, ...byName.values()];
 }
 
 /**

@@ -1,4 +1,5 @@
-import { isSameVersion, type Job } from "#core/model";
+import { hasFinishedWork, isSameVersion, type Job } from "#core/model";
+import { readAllocation } from "./read-allocation.ts";
 import { hasSameSpec } from "./spec.ts";
 import type { Store } from "./store.ts";
 
@@ -10,13 +11,20 @@ export function finishedWorkFinder(store: Store, job: Job): (slot: number) => bo
   const { allocations } = store;
   const known = new Map<Job, boolean>();
   return (slot) => {
-    if (allocations.clientAt(slot) !== "complete" || allocations.desiredAt(slot) !== "run") return false;
+    if (allocations.clientAt(slot) !== "complete") return false;
+    if (allocations.desiredAt(slot) !== "run" && !hasFinishedBeforeStop(store, slot)) return false;
     const before = allocations.jobAt(slot);
     if (job.type !== "batch") return job.type === "sysbatch" && isSameVersion(before, job);
     const isSameWork = known.get(before) ?? (isSameVersion(before, job) || wasOnlyScaled(store, before, job));
     known.set(before, isSameWork);
     return isSameWork;
   };
+}
+
+/** Whether a stopped allocation of a batch job had done its work by the time the stop reached its node. */
+export function hasFinishedBeforeStop(store: Store, slot: number): boolean {
+  const version = store.allocations.versionAt(slot);
+  return version.job.type === "batch" && hasFinishedWork(version, readAllocation(store, slot).alloc.taskStates);
 }
 
 /**

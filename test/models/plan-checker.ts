@@ -1,6 +1,6 @@
 import { isSystemJob, type Job, type Node, type TaskGroup } from "#core/model";
 import type { Decision, PlannedPlacement } from "#core/scheduler";
-import type { Store, Usage } from "#core/store";
+import { hasFinishedBeforeStop, type Store, type Usage } from "#core/store";
 
 export class PlanFault extends Error {}
 
@@ -135,7 +135,11 @@ function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
     return [`group ${group.name} asks for ${group.count} allocations and runs ${running}`];
   const isHeld = canaries > 0 || (state && deployment?.status !== "running" && deployment?.status !== "successful");
   const withheld = decision.withheld?.filter((each) => each.group === group.name).length ?? 0;
-  const total = staying.length + coming + withheld + (decision.queued.get(group.name) ?? 0);
+  const finished = allocations
+    .ofJob(job.namespace, job.id)
+    .filter((slot) => allocations.desiredAt(slot) !== "run" && allocations.groupAt(slot) === group.name)
+    .filter((slot) => allocations.clientAt(slot) === "complete" && hasFinishedBeforeStop(store, slot));
+  const total = staying.length + finished.length + coming + withheld + (decision.queued.get(group.name) ?? 0);
   return isHeld || total >= group.count
     ? []
     : [`group ${group.name} asks for ${group.count} allocations and gets ${total}`];

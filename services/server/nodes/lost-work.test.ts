@@ -78,8 +78,8 @@ class Region extends ManualLeader {
     await this.pass(4);
   }
 
-  async loseNode(): Promise<void> {
-    this.#present.delete(1);
+  async loseNode(number = 1): Promise<void> {
+    this.#present.delete(number);
     await this.pass(60);
   }
 
@@ -195,6 +195,31 @@ test("work runs again if a drain has interrupted it just before its node was los
   await region.join(1);
   await region.join(2);
   expect(region.statuses).toEqual(["stop lost", "run pending"]);
+});
+
+test.each(["before", "after"])("work runs once if its replacement is lost too, %s its node returns", async (moment) => {
+  const region = new Region("batch", { tasks: [main] });
+  await region.start();
+  await region.join(2);
+  await region.loseNode();
+  region.exit("main");
+  if (moment === "after") await region.join(1);
+  await region.loseNode(2);
+  await region.join(1);
+  expect(region.statuses).toEqual(["stop complete", "stop lost"]);
+});
+
+test("work runs once if it has finished before the stop of a drain reaches its node, and no other has room", async () => {
+  const region = new Region("batch", { tasks: [main] });
+  await region.start();
+  region.exit("main");
+  const { id: nodeId } = sampleNode(1);
+  const drainSpec = { deadlineNs: -1, ignoreSystemJobs: false };
+  await region.nodeChanges.drain(nodeId, { nodeId, drainSpec, markEligible: false, meta: null }, "");
+  await region.pass(2);
+  await region.report();
+  await region.join(2);
+  expect(region.statuses).toEqual(["stop complete"]);
 });
 
 test("work runs again if only one of its main tasks has finished", async () => {

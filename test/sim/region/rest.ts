@@ -1,5 +1,5 @@
 import type { Job } from "#core/model";
-import type { Store } from "#core/store";
+import { hasFinishedBeforeStop, type Store } from "#core/store";
 import { describeAllocation, jobsOn, liveSlotsOn } from "./invariants.ts";
 import { behaviourOf, misfit, onlyGroup, PERIOD_SECONDS } from "./jobs.ts";
 import type { NodeMachine } from "./node.ts";
@@ -78,7 +78,9 @@ function* jobUnrest(store: Store, job: Job): Generator<Unrest> {
   const { namespace, id, type, version } = job;
   if (job.stop) return;
   const isDone = (slot: number): boolean =>
-    type === "batch" && allocations.clientAt(slot) === "complete" && allocations.desiredAt(slot) === "run";
+    type === "batch" &&
+    allocations.clientAt(slot) === "complete" &&
+    (allocations.desiredAt(slot) === "run" || hasFinishedBeforeStop(store, slot));
   const slots = allocations.ofJob(namespace, id).filter((slot) => allocations.isLiveAt(slot) || isDone(slot));
   const wanted = type === "system" ? Infinity : onlyGroup(job).count;
   const present = slots.filter((slot) => allocations.clientAt(slot) !== "unknown" && !isDone(slot));
