@@ -1,4 +1,4 @@
-import { AllocListStub, Job, MAX_RUN_EXCEEDED } from "#core/model";
+import { AllocListStub, hasFinishedWork, Job, MAX_RUN_EXCEEDED } from "#core/model";
 import { idShower, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
@@ -25,16 +25,35 @@ export async function awaitEnd(context: Context, id: string, namespace: string):
   return 1;
 }
 
-function report(context: Context, { id, stop }: Job, allocations: readonly AllocListStub[]): number {
-  const failed = allocations.find((each) => each.nextAllocation === "" && each.clientStatus !== "complete");
-  const isCutShort = allocations.some(
-    (each) => each.nextAllocation === "" && each.clientDescription === MAX_RUN_EXCEEDED,
-  );
-  const end = isCutShort ? "has exceeded its max_run_duration" : "is complete";
-  const outcome = stop ? "was stopped" : failed ? "has failed" : end;
-  context.io.out(`==> ${timestamp(context.nowMs())}: Job ${JSON.stringify(id)} ${outcome}\n`);
+function report(context: Context, job: Job, allocations: readonly AllocListStub[]): number {
+  const undone = undoneAmong(job, allocations);
+  const failed = undone.find((each) => each.clientStatus !== "complete");
+  const problem = failed && !job.stop ? "has failed" : problemOf(job, allocations, undone.length > 0);
+  context.io.out(`==> ${timestamp(context.nowMs())}: Job ${JSON.stringify(job.id)} ${problem ?? "is complete"}\n`);
   const explained = failed && explainFailure(failed, context.program, idShower(context.flags.bool("verbose")));
   if (explained) context.io.out(`    ${explained.reason}\n`);
   if (explained?.hint !== undefined) hint(context, explained.hint);
-  return stop || failed || isCutShort ? 1 : 0;
+  return problem === undefined ? 0 : 1;
+}
+
+function problemOf({ stop, type }: Job, allocations: readonly AllocListStub[], isUndone: boolean): string | undefined {
+  if (stop) return "was stopped";
+  if (allocations.some((each) => each.nextAllocation === "" && each.clientDescription === MAX_RUN_EXCEEDED))
+    return "has exceeded its max_run_duration";
+  if (isUndone) return "was interrupted before it had finished";
+  return type === "sysbatch" && allocations.length === 0 ? "has not run on any node" : undefined;
+}
+
+/** Returns the last attempts at work that no allocation has done. A sysbatch job has its work to do on every node. */
+function undoneAmong(job: Job, allocations: readonly AllocListStub[]): AllocListStub[] {
+  const workOf = ({ name, nodeId }: AllocListStub): string => (job.type === "sysbatch" ? `${name} ${nodeId}` : name);
+  const done = new Set(allocations.filter((each) => isDone(job, each)).map(workOf));
+  return allocations.filter((each) => each.nextAllocation === "" && !done.has(workOf(each)));
+}
+
+/** An allocation is also `complete` if the servers have stopped it in the middle of its work, as a drain does. */
+function isDone(job: Job, { clientStatus, desiredStatus, taskGroup, taskStates }: AllocListStub): boolean {
+  if (clientStatus !== "complete") return false;
+  const group = job.taskGroups?.find(({ name }) => name === taskGroup);
+  return desiredStatus === "run" || (group !== undefined && hasFinishedWork({ job, group }, taskStates));
 }

@@ -117,6 +117,25 @@ test("a dispatch with -wait fails if the job is stopped at its max_run_duration"
   expect([code, out]).toEqual([1, expect.stringContaining("has exceeded its max_run_duration")]);
 });
 
+test("a dispatch with -wait fails if a sysbatch job is interrupted, or finds no node", async () => {
+  const { Job } = scriptJob("sweep", "exec sleep 900", { type: "sysbatch" }) as { Job: object };
+  await agent.call("/v1/jobs", { Job: { ...Job, ParameterizedJob: {} } });
+  const dispatch = () => drover(["job", "dispatch", "-wait", "sweep"], folder, agent.address);
+  const interrupted = dispatch();
+  await until("the job runs", async () => {
+    const allocs = await agent.call<(AllocRow & { JobID: string })[]>("/v1/allocations");
+    return allocs.some(({ JobID, ClientStatus }) => JobID.startsWith("sweep/") && ClientStatus === "running");
+  });
+  await drover(["node", "drain", "-self", "-enable", "-force", "-yes"], folder, agent.address);
+  const results = await Promise.all([interrupted, dispatch()]);
+  await drover(["job", "stop", "sweep"], folder, agent.address);
+  await drover(["node", "drain", "-self", "-disable", "-yes"], folder, agent.address);
+  expect(results).toMatchObject([
+    { code: 1, out: expect.stringContaining("was interrupted before it had finished") as string },
+    { code: 1, out: expect.stringContaining("has not run on any node") as string },
+  ]);
+});
+
 test("a group is scaled up and down within the limits of its policy", async () => {
   const more = { type: "batch", group: { Scaling: { Enabled: true, Min: 1, Max: 3 } } };
   await agent.call("/v1/jobs", scriptJob("crew", "exec sleep 900", more));
