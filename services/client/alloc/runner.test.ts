@@ -44,7 +44,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
     devices: new NodeDevices([], quiet),
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
-    prober: new Prober(time),
+    prober: new Prober(time, time),
     volumes: new NodeVolumes({
       config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },
       stateDirectory: folder,

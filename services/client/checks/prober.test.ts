@@ -2,7 +2,7 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import type { Probe } from "#core/discovery";
-import { realTimers } from "#test/clients";
+import { ManualTime, realTimers } from "#test/clients";
 import { Prober } from "./mod.ts";
 
 const servers: (Server | TcpServer)[] = [];
@@ -20,7 +20,7 @@ async function listen(server: Server | TcpServer): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const prober = new Prober(realTimers);
+const prober = new Prober(realTimers, new ManualTime());
 const http = {
   kind: "http",
   isTls: false,
@@ -130,3 +130,21 @@ test("a check that is no longer wanted ends at once", async () => {
   const port = await listen(createServer(() => stop.abort()));
   expect((await ask({ ...http, address: "127.0.0.1", port }, 60_000, stop.signal)).isPassing).toBe(false);
 });
+
+test.each([
+  [true, 1000],
+  [false, 3000],
+])(
+  "a check whose timeout passes while the agent is suspended passes (%s) if it is answered %i ms later",
+  async (isPassing, afterMs) => {
+    const time = new ManualTime();
+    const port = await listen(
+      createServer((_, response) => {
+        time.freeze(60_000);
+        void time.pass(afterMs).then(() => response.end());
+      }),
+    );
+    const probe = { ...http, address: "127.0.0.1", port } as Probe;
+    expect(await new Prober(time, time).ask(probe, 2000, new AbortController().signal)).toMatchObject({ isPassing });
+  },
+);

@@ -1,4 +1,4 @@
-import type { Timers } from "#core/base";
+import type { Clock, Timers } from "#core/base";
 import type { CheckAnswer, Probe } from "#core/discovery";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
@@ -7,23 +7,35 @@ import { askTcp } from "./tcp.ts";
 const AT_ONCE_MAX = 64;
 /** The upper limit for the timeout of a check. Without it, a few hanging services could block all other checks. */
 const TIMEOUT_MAX_MS = 60_000;
+/** If a timeout fires later than this, the agent was suspended or busy, and may have overlooked the answer. */
+const LATE_MS = 250;
 
 /** Runs the health checks of all allocations on this node. */
 export class Prober {
   readonly #timers: Timers;
+  readonly #clock: Clock;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, clock: Clock) {
+    this.#clock = clock;
     this.#timers = timers;
   }
 
-  /** Resolves with the answer, or with a failure after `timeoutMs` or as soon as `signal` aborts. It never rejects. */
+  /**
+   * Resolves with the answer, or with a failure after `timeoutMs` or as soon as `signal` aborts. It never rejects. If the
+   * agent itself was not running when the time was up, the service gets that time once more.
+   */
   async ask(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<CheckAnswer> {
     await this.#turn();
     const over = new AbortController();
     const end = (): void => over.abort();
-    const timer = this.#timers.after(Math.min(timeoutMs, TIMEOUT_MAX_MS), end);
+    const limitMs = Math.min(timeoutMs, TIMEOUT_MAX_MS);
+    const dueMs = this.#clock.monotonicMs() + limitMs;
+    let timer = this.#timers.after(limitMs, () => {
+      if (this.#clock.monotonicMs() > dueMs + LATE_MS) timer = this.#timers.after(limitMs, end);
+      else end();
+    });
     signal.addEventListener("abort", end, { once: true });
     if (signal.aborted) end();
     try {

@@ -383,7 +383,7 @@ export class ClientNode {
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       consul: this.#options.consul,
       outages: this.#options.outages,
-      prober: new Prober(timers),
+      prober: new Prober(timers, clock),
       volumes: this.volumes,
       networks: this.#networks,
       disks: this.#createDisks(),
