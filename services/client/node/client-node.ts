@@ -168,7 +168,7 @@ export class ClientNode {
       random,
       logger,
       signal,
-      onReached: () => this.#contact.reached(),
+      onReached: () => void this.#contact.reached(),
       silenceLimitMs: () => this.#contact.limitMs,
       onRegistered: () => this.#registered(),
     });
@@ -438,7 +438,7 @@ export class ClientNode {
       const applied = this.allocations.apply(batch);
       void applied.then(() => {
         // Without a lease, the servers may already be counting the time until they replace the tasks.
-        if (this.#presence.hasLease) this.#contact.reached();
+        if (this.#presence.hasLease) void this.#contact.reached();
         else this.#contact.check();
         this.#presence.allocationsChanged();
         if (batch.isFull) this.#listed();

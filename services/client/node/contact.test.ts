@@ -1,4 +1,6 @@
+import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -27,10 +29,10 @@ test.runIf(rootComponents())("the next agent knows of a contact that happened wh
     return contact;
   };
   const first = open();
-  first.reached();
+  await first.reached();
   disk.fill();
   await time.pass(20_000);
-  first.reached();
+  await first.reached();
   first.close();
   await time.pass(10_000);
   open();
@@ -43,7 +45,7 @@ test.runIf(rootComponents())("the next agent knows of a contact that happened wh
 test.each([
   ["a restart of the machine", false],
   ["a power failure that has emptied the file", true],
-])("after %s, allocations stop at once, because the time without contact is unknown", (_, isEmptied) => {
+])("after %s, allocations stop at once, because the time without contact is unknown", async (_, isEmptied) => {
   const stateDirectory = mkdtempSync(join(tmpdir(), "drover-contact-"));
   onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
   const runner = { allocation: { name: "web" }, stopWithoutServerNs: 25e9, isWanted: true, giveUp: vi.fn() };
@@ -53,9 +55,25 @@ test.each([
     contact.watch({ all: [runner as unknown as AllocRunner] });
     return contact;
   };
-  open("a").reached();
+  await open("a").reached();
   expect(runner.giveUp).not.toHaveBeenCalled();
   if (isEmptied) writeFileSync(join(stateDirectory, "contact.json"), "");
   open("b");
   expect(runner.giveUp).toHaveBeenCalledOnce();
+});
+
+test("a disk that stalls while a contact is stored does not block the agent", async () => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), "drover-contact-"));
+  onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
+  // A write to a pipe waits for a reader. The process reads much later, so that a blocked test fails instead of hanging.
+  const pipe = join(stateDirectory, "contact.json.new");
+  execFileSync("mkfifo", [pipe]);
+  const rescuer = spawn("sh", ["-c", 'sleep 4; exec cat "$0"', pipe], { stdio: "ignore" });
+  onTestFinished(() => void rescuer.kill());
+  const options = { stateDirectory, timers: new ManualTime(), logger: new MemoryLogger(), uptimeMs: () => 5000 };
+  const contact = orThrow(ServerContact.open({ ...options, boot: "a" }));
+  contact.watch({ all: [{ stopWithoutServerNs: 25e9, isWanted: true } as AllocRunner] });
+  const stored = contact.reached();
+  expect(await readFile(pipe, "utf8")).toContain('"uptimeMs":5000');
+  await stored;
 });

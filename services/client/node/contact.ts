@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Logger, Result, TimerHandle, Timers } from "#core/base";
 import { ok } from "#core/base";
 import type { AllocRunner } from "#client/alloc";
-import { overwriteChecked, readOrSetAside, writeChecked } from "#client/state";
+import { overwriteChecked, readOrSetAside, writeCheckedInBackground } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
 /**
@@ -42,6 +42,7 @@ export class ServerContact {
   #lastMs: number;
   #timer: TimerHandle | undefined;
   #isClosed = false;
+  #isWriting = false;
   #allocations: { readonly all: Iterable<AllocRunner> } = { all: [] };
 
   private constructor(options: ServerContactOptions, path: string, lastMs: number) {
@@ -74,14 +75,21 @@ export class ServerContact {
     return limits.length === 0 ? undefined : Math.min(...limits);
   }
 
-  /** Call this whenever a server has answered. */
-  reached(): void {
+  /**
+   * Call this whenever a server has answered. The time is stored in the background, because a disk that stalls would
+   * otherwise stop the heartbeats. If it is not stored, the next agent reads an earlier contact, and stops the tasks too
+   * early rather than too late.
+   */
+  async reached(): Promise<void> {
     this.#lastMs = this.#options.uptimeMs();
     if (this.limitMs === undefined) return;
-    const stored: Stored = { boot: this.#options.boot, uptimeMs: this.#lastMs };
-    // If both writes fail, the next agent reads an earlier contact, and stops the tasks too early rather than too late.
-    if (!writeChecked(this.#path, VERSIONS.current, stored).ok) overwriteChecked(this.#path, VERSIONS.current, stored);
     this.check();
+    if (this.#isWriting) return;
+    this.#isWriting = true;
+    const stored: Stored = { boot: this.#options.boot, uptimeMs: this.#lastMs };
+    const isWritten = await writeCheckedInBackground(this.#path, VERSIONS.current, stored);
+    if (!isWritten) overwriteChecked(this.#path, VERSIONS.current, stored);
+    this.#isWriting = false;
   }
 
   /** Stops the allocations that have exceeded their limit, and schedules the next check. */

@@ -9,6 +9,7 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
+import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { crc32c, err, type Logger, ok, type Result } from "#core/base";
 
@@ -37,6 +38,19 @@ export function writeChecked(path: string, version: number, body: unknown): Resu
 /** Does the same as `writeChecked`, but returns only when the new file would survive a power failure. */
 export function writeDurably(path: string, version: number, body: unknown): Result<void> {
   return replace(path, recordOf(version, body), { flush: true });
+}
+
+/** Does the same as `writeChecked` without blocking the event loop. Resolves with false if the file was not replaced. */
+export async function writeCheckedInBackground(path: string, version: number, body: unknown): Promise<boolean> {
+  const beside = `${path}.new`;
+  try {
+    await writeFile(beside, recordOf(version, body), { mode: 0o600 });
+    await rename(beside, path);
+    return true;
+  } catch {
+    await rm(beside, { force: true }).catch(() => undefined);
+    return false;
+  }
 }
 
 function replace(path: string, record: string, { flush }: { readonly flush: boolean }): Result<void> {

@@ -9,6 +9,7 @@ export {
   readOrSetAside,
   syncFolder,
   writeChecked,
+  writeCheckedInBackground,
   writeDurably,
 } from "./checked-file.ts";
 export { StateFolder } from "./state-folder.ts";
