@@ -3,7 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { err, type Logger, ok, Prng, Secret } from "#core/base";
-import { Allocation, type Job, MigrateStrategy, RestartPolicy, type TaskGroup } from "#core/model";
+import {
+  Allocation,
+  type Job,
+  MigrateStrategy,
+  RestartPolicy,
+  Service,
+  ServiceCheck,
+  type TaskGroup,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import { defaultArtifactSettings, Downloader } from "#client/artifact";
@@ -260,6 +268,23 @@ test.each(["suspended", "restarted"])("a task that crashed while its agent was %
   const runner = fault === "restarted" ? runWith({ ...driver, exitTimeMs: () => undefined }, time, job) : first;
   await reportExit(1);
   expect(runner.allocation.deploymentStatus?.healthy).toBe(false);
+});
+
+test("checks get the time to prove an allocation healthy if its deadline has passed while the agent was down", async () => {
+  const time = new ManualTime();
+  const migrate = empty(MigrateStrategy, { healthCheck: "checks", minHealthyTimeNs: 5e9, healthyDeadlineNs: 60e9 });
+  // This check counts as passing throughout its first interval.
+  const check = empty(ServiceCheck, { type: "tcp", initialStatus: "passing", intervalNs: 3600e9, timeoutNs: 1e9 });
+  const services = [empty(Service, { name: "web", provider: "nomad", portLabel: "1", checks: [check] })];
+  const job = jobWith("service", { migrate, services });
+  const { runner: first, driver } = await runWithLateExit(time, job);
+  first.detach();
+  await time.pass(60_000);
+  const recover: Driver["recover"] = () => Promise.resolve(ok({ pid: 1 }));
+  const runner = runWith({ ...driver, recover, exitTimeMs: () => undefined }, time, job);
+  await time.pass(6_000);
+  runner.detach();
+  expect(runner.allocation.deploymentStatus?.healthy).toBe(true);
 });
 
 test.each([

@@ -57,6 +57,8 @@ export class AllocRunner {
   #cleanup: "due" | "running" | "over" = "due";
   #isInTransition = false;
   #isDetached = false;
+  /** The `healthy_deadline` begins again at a takeover, because no checks run while the agent is down. */
+  #resumedAtMs = 0;
 
   private constructor(
     allocation: Allocation,
@@ -172,6 +174,7 @@ export class AllocRunner {
    * allocation is stopped here.
    */
   resume(): void {
+    this.#resumedAtMs = this.#nowMs;
     this.#transition(() => earliestExitFirst(this.#machine.resume(this.#nowMs), this.#tasks));
     this.stopIfUnwanted();
   }
@@ -399,7 +402,7 @@ export class AllocRunner {
     if (rules === null || rules.healthCheck === "manual") return;
     if (typeof deploymentStatus?.healthy === "boolean" || this.#machine.beganAtMs === 0) return;
     const { tasks } = this.#machine;
-    const beganAtMs = Math.max(this.#machine.beganAtMs, deploymentStatus?.timestampMs ?? 0);
+    const beganAtMs = Math.max(this.#machine.beganAtMs, this.#resumedAtMs, deploymentStatus?.timestampMs ?? 0);
     const checks = this.#services.health(this.#group, rules.healthCheck !== "task_states");
     const health = judgeHealth(tasks, rules, beganAtMs, (at) => this.#ages.ageMs(at), checks);
     if (health.kind === "undecided")
