@@ -35,6 +35,11 @@ test.each(["/v1/jobs", "/v1/jobs?index=7"])("a request for %s gives up when the 
   });
 });
 
+test("a write that gets no answer warns that it may still take effect", async () => {
+  const answer = await transport.send({ method: "PUT", path: "/v1/job/mail/dispatch" });
+  expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("may still take effect") as string } });
+});
+
 test("a request that follows a log waits until it is aborted", async () => {
   const controller = new AbortController();
   const path = "/v1/client/fs/logs/x?follow=true";

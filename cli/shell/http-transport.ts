@@ -187,9 +187,17 @@ export class HttpTransport implements ApiTransport {
     const cause = refused ? `dial tcp ${host}: connect: connection refused` : error.message;
     return err("unavailable", `${method} "${this.#address}${request.path}": ${cause}`, {
       cause: failureOf(error),
-      hint: hintFor(error, this.#address),
+      hint: mayHaveArrived(request, error) ? UNCERTAIN_HINT : hintFor(error, this.#address),
     });
   }
+}
+
+const UNCERTAIN_HINT =
+  "the request may still take effect: check that before you repeat it, and look at the log of the agent";
+
+/** Whether a request that changes something was sent, and only its answer is missing. */
+function mayHaveArrived({ method }: ApiRequest, error: Error): boolean {
+  return method !== "GET" && error instanceof SilentAgent && error.isConnected;
 }
 
 function hintFor(error: Error, address: string): string | undefined {
@@ -207,13 +215,17 @@ function hintFor(error: Error, address: string): string | undefined {
 }
 
 class SilentAgent extends Error {
+  readonly isConnected: boolean;
+
   constructor(socket: Socket | null) {
     const seconds = (socket?.timeout ?? CONNECT_TIMEOUT_MS) / 1000;
+    const isConnected = socket !== null && !socket.connecting;
     super(
-      socket === null || socket.connecting
-        ? `no connection within ${seconds} s`
-        : `the agent accepted the connection, but has not answered for ${seconds} s`,
+      isConnected
+        ? `the agent accepted the connection, but has not answered for ${seconds} s`
+        : `no connection within ${seconds} s`,
     );
+    this.isConnected = isConnected;
   }
 }
 
