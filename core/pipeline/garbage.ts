@@ -131,8 +131,8 @@ function isSuperseded(store: Store, slot: number): boolean {
   const { allocations } = store;
   const client = allocations.clientAt(slot);
   if (allocations.desiredAt(slot) === "run" || !hasEnded(client) || client === "failed") return false;
-  if (isDiskAwaited(store, slot) || hasFinishedBeforeStop(store, slot)) return false;
-  return allocations.columns.isReplaced.get(slot) === 1 || allocations.jobAt(slot).type === "system";
+  if (allocations.columns.isReplaced.get(slot) === 0 && allocations.jobAt(slot).type !== "system") return false;
+  return !isDiskAwaited(store, slot) && !hasFinishedBeforeStop(store, slot);
 }
 
 /** Returns a function that counts rows, and returns true each time the count reaches `ROWS_PER_STEP`. */

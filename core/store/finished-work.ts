@@ -12,12 +12,11 @@ export function finishedWorkFinder(store: Store, job: Job): (slot: number) => bo
   const known = new Map<Job, boolean>();
   return (slot) => {
     if (allocations.clientAt(slot) !== "complete") return false;
-    if (allocations.desiredAt(slot) !== "run" && !hasFinishedBeforeStop(store, slot)) return false;
-    const before = allocations.jobAt(slot);
-    if (job.type !== "batch") return job.type === "sysbatch" && isSameVersion(before, job);
+    const [before, isWanted] = [allocations.jobAt(slot), allocations.desiredAt(slot) === "run"];
+    if (job.type !== "batch") return isWanted && job.type === "sysbatch" && isSameVersion(before, job);
     const isSameWork = known.get(before) ?? (isSameVersion(before, job) || wasOnlyScaled(store, before, job));
     known.set(before, isSameWork);
-    return isSameWork;
+    return isSameWork && (isWanted || hasFinishedBeforeStop(store, slot));
   };
 }
 
