@@ -76,7 +76,9 @@ export function fuzzBytes(name: string, target: ByteTarget, random: Prng, { writ
   let slowestMs = 0;
   for (let run = 0; run < count; run++) {
     const tried = target.next(random);
-    const { verdict, tookMs } = harmOf(tried);
+    const first = harmOf(tried);
+    // The processor time includes that of other threads, so a slow input has to be slow twice.
+    const { verdict, tookMs } = first.tookMs > HANG_MS ? harmOf(tried) : first;
     slowestMs = Math.max(slowestMs, tookMs);
     if (verdict === undefined) continue;
     const shown = Buffer.from(tried.bytes.subarray(0, SHOWN_BYTES)).toString("hex");
