@@ -1,5 +1,6 @@
 import { defaultSchedulerConfiguration, type Job } from "#core/model";
 import { type GroupVersion, type Store, type Usage, UsageChanges } from "#core/store";
+import { isWindingDown } from "./absence.ts";
 import { type DeviceNeeds, freeAfter } from "./devices.ts";
 import type { Fit } from "./fit.ts";
 
@@ -169,6 +170,8 @@ class VictimSearch {
       const version = allocations.versionAt(slot);
       const { priority } = version.job;
       if (!mayEvict(job, priorityMax, version.job)) continue;
+      // An eviction would not end such an allocation any sooner, and its finished work would run again.
+      if (isWindingDown(store, slot)) continue;
       found.push({ slot, usage: allocations.usageAt(slot), priority, version, distance: 0 });
     }
     return found.sort((one, other) => other.priority - one.priority);
