@@ -15,8 +15,9 @@ export async function runProcess(command: Command, argv: readonly string[], prog
     env: process.env,
     signal: controller.signal,
     io: {
-      out: (text) => writeAll(1, text),
-      err: (text) => writeAll(2, text),
+      out: (text) => writeAll(1, text, leaveWithReason),
+      // A long-running command, such as the agent, must start even if its log is on a full disk.
+      err: (text) => writeAll(2, text, command.handlesSignals ? () => undefined : leaveWithReason),
       readAll,
       isTerminal: process.stdout.isTTY,
     },
@@ -35,7 +36,7 @@ function endAtSecondInterrupt(controller: AbortController): void {
 }
 
 /** Writes synchronously, so that no output is lost when the process exits. If a pipe is full, the function waits. */
-function writeAll(descriptor: number, text: string | Uint8Array): void {
+function writeAll(descriptor: number, text: string | Uint8Array, onFailure: (error: Error) => void): void {
   const bytes = typeof text === "string" ? Buffer.from(text) : text;
   for (let at = 0; at < bytes.length; ) {
     try {
@@ -43,7 +44,7 @@ function writeAll(descriptor: number, text: string | Uint8Array): void {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === "EPIPE") leaveQuietly();
-      if (code !== "EAGAIN") throw error;
+      if (code !== "EAGAIN") return onFailure(error as Error);
     }
   }
 }
@@ -51,6 +52,12 @@ function writeAll(descriptor: number, text: string | Uint8Array): void {
 /** Ends a command whose output nobody reads any more. Its work may be unfinished, so it must not report success. */
 function leaveQuietly(): never {
   process.exit(EXIT_OUTPUT_CLOSED);
+}
+
+function leaveWithReason({ message }: Error): never {
+  const hint = "check the disk or the device that the output is redirected to";
+  writeAll(2, `Cannot write the output: ${message}\nhint: ${hint}\n`, () => undefined);
+  process.exit(1);
 }
 
 async function readAll(): Promise<string> {

@@ -2,9 +2,9 @@
  * These tests run the commands for jobs against a real agent. A job that cannot run must give a clear error: before it
  * is registered if possible, and otherwise when it has failed.
  */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -262,4 +262,29 @@ test("a command that is cut short because its output was closed does not report 
   child.stdout.destroy();
   const [code] = await once(child, "exit");
   expect(code).toBe(141);
+});
+
+describe.runIf(existsSync("/dev/full"))("with its output on a full disk", () => {
+  const program = join(checkout, "bin/drover");
+  let full: number;
+  beforeAll(() => void (full = openSync("/dev/full", "w")));
+  afterAll(() => closeSync(full));
+
+  test("a command fails and names the reason", () => {
+    const args = [program, "node", "status", `-address=${agent.address}`];
+    const { status, stderr } = spawnSync(process.execPath, args, { stdio: ["ignore", full, "pipe"] });
+    expect([status, String(stderr)]).toEqual([1, expect.stringMatching(/^Cannot write the output: ENOSPC/)]);
+  });
+
+  test("an agent starts although it cannot print a warning", async () => {
+    const [log, ports] = [join(folder, "full.log"), "ports {\nhttp = 0\nrpc = 0\nserf = 0\n}"];
+    writeFileSync(join(folder, "full.hcl"), `enable_syslog = true\nlog_file = "${log}"\n${ports}`);
+    const args = [program, "agent", "-dev", "-config", "full.hcl"];
+    const child = spawn(process.execPath, args, { cwd: folder, stdio: ["ignore", full, full] });
+    const exited = once(child, "exit");
+    const hasStarted = () => existsSync(log) && readFileSync(log, "utf8").includes("agent started");
+    await until("it has started or exited", async () => child.exitCode !== null || hasStarted());
+    child.kill();
+    expect(await exited).toEqual([0, null]);
+  });
 });
