@@ -115,6 +115,7 @@ export {
 export {
   DisconnectStrategy,
   EphemeralDisk,
+  hasStickyDisk,
   MigrateStrategy,
   ReschedulePolicy,
   RestartPolicy,

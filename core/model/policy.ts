@@ -94,6 +94,11 @@ export interface EphemeralDisk extends InferFields<typeof ephemeralDiskFields> {
 export interface EphemeralDiskDraft extends DraftFields<typeof ephemeralDiskFields> {}
 export const EphemeralDisk: Struct<EphemeralDisk, EphemeralDiskDraft> = struct("EphemeralDisk", ephemeralDiskFields);
 
+/** Whether a replacement on the same node takes over the ephemeral disk of an allocation of this group. */
+export function hasStickyDisk({ ephemeralDisk }: { readonly ephemeralDisk: EphemeralDisk | null }): boolean {
+  return ephemeralDisk !== null && (ephemeralDisk.sticky || ephemeralDisk.migrate);
+}
+
 const scalingPolicyFields = {
   id: text(1, { draftZero: true }),
   type: text(2, { draftZero: true }),

@@ -180,7 +180,7 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
  *
  * Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack allocations, and
  * would get new ones although its `reschedule` block allows no further attempt. An allocation whose ephemeral disk has
- * yet to migrate is also kept, because its node would delete the files if it were removed.
+ * yet to be handed on is also kept, because its node would delete the files if it were removed.
  */
 function isCollectableEvaluation(
   store: Store,

@@ -3,8 +3,8 @@ import type { Job } from "#core/model";
 import { findGarbage } from "#core/pipeline";
 import { type RegionBook, regionBook, sampleEvaluation, sampleGroup, sampleJob, sampleNode } from "#test/models";
 
-function cache(count = 1): Job {
-  return sampleJob({ taskGroups: [sampleGroup({ count, ephemeralDisk: { sticky: true, migrate: true, sizeMb: 1 } })] });
+function cache(count = 1, migrate = true): Job {
+  return sampleJob({ taskGroups: [sampleGroup({ count, ephemeralDisk: { sticky: true, migrate, sizeMb: 1 } })] });
 }
 
 function evaluate(book: RegionBook): void {
@@ -15,8 +15,8 @@ function evaluate(book: RegionBook): void {
 }
 
 /** Creates a region whose only allocation has had to leave its node, and has found no other. */
-function displaced(): RegionBook {
-  const book = regionBook([sampleNode(1)], [cache()]);
+function displaced(migrate = true): RegionBook {
+  const book = regionBook([sampleNode(1)], [cache(1, migrate)]);
   evaluate(book);
   const [nodeId, id] = [sampleNode(1).id, book.store.allocations.idAt(book.slots()[0] as number)];
   book.apply({
@@ -46,9 +46,9 @@ test("a disk is kept until its replacement runs, however many evaluations follow
   expect(collectable(book, Infinity)).toBe(1);
 });
 
-test("a disk is kept while its replacement waits for room, and no longer", () => {
-  const book = displaced();
+test.each([true, false])("a disk with migrate = %s is kept only while its replacement waits for room", (migrate) => {
+  const book = displaced(migrate);
   expect(collectable(book, 0)).toBe(0);
-  book.register(cache(0));
+  book.register(cache(0, migrate));
   expect(collectable(book, 0)).toBe(1);
 });

@@ -1,10 +1,9 @@
-import { hostVolumeRequests, isSystemJob, type Job } from "#core/model";
+import { hasStickyDisk, hostVolumeRequests, isSystemJob, type Job } from "#core/model";
 import type { Store } from "#core/store";
 import { TextSearch } from "./constraint.ts";
 import type { GroupPlan } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
 import { filterInSteps, type Steps } from "./steps.ts";
-import { hasStickyDisk } from "./sticky.ts";
 
 /**
  * Returns the groups in the order in which they are placed. An update frees the resources of all groups at once, so a

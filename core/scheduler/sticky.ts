@@ -1,14 +1,10 @@
-import type { TaskGroup } from "#core/model";
+import { hasStickyDisk } from "#core/model";
 import type { Store } from "#core/store";
 import type { PlaceBatch } from "./batches.ts";
 import type { Fit } from "./fit.ts";
 import type { Found } from "./placer.ts";
 
 const PLACES_PER_STEP = 100;
-
-export function hasStickyDisk({ ephemeralDisk }: TaskGroup): boolean {
-  return ephemeralDisk !== null && (ephemeralDisk.sticky || ephemeralDisk.migrate);
-}
 
 /**
  * Places replacements on the nodes that have their ephemeral disks, if they fit there. This happens before all other

@@ -1,4 +1,4 @@
-import { type Allocation, hasEnded, type Node } from "#core/model";
+import { type Allocation, hasEnded, hasStickyDisk, type Node } from "#core/model";
 import { groupOf } from "./group-version.ts";
 import { readAllocation } from "./read-allocation.ts";
 import type { Store } from "./store.ts";
@@ -29,7 +29,7 @@ export function diskSources(store: Store, replacement: number): DiskSource[] {
 
 /** Whether a replacement needs the data of this allocation. The replacement may not have been placed yet. */
 export function isDiskAwaited(store: Store, slot: number): boolean {
-  if (!migrates(store, slot)) return false;
+  if (!hasStickyDisk(store.allocations.versionAt(slot).group)) return false;
   const last = lastHeir(store, slot);
   if (last === undefined) return false;
   if (last.desiredStatus !== "run") return lacksInstances(store, last);

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { err, failureOf, type Logger, ok, type Result } from "#core/base";
-import { type Allocation, type ClientStatus, hasEnded, isBatchJob } from "#core/model";
+import { type Allocation, type ClientStatus, hasEnded, hasStickyDisk, isBatchJob } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import type { AllocSnapshot } from "#core/runner";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
@@ -399,7 +399,7 @@ export class Allocations {
 
   #moveData({ allocation: previous }: AllocRunner, { allocation }: AllocRunner): Result<void> {
     const group = groupIn(allocation);
-    if (!group?.ephemeralDisk?.sticky && !group?.ephemeralDisk?.migrate) return ok(undefined);
+    if (!group || !hasStickyDisk(group)) return ok(undefined);
     const places = (allocId: string) => allocPlaces(this.#options.environment.allocDirectory, allocId);
     const tasks = (group.tasks ?? []).map((task) => task.name);
     return handOnData(places(previous.id), places(allocation.id), tasks);
@@ -440,7 +440,8 @@ export class Allocations {
     const { id } = report.allocation;
     if (this.#unsure.size > 0 && this.#runners.get(id)?.isUnsure === false) this.#becameSure(id);
     if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
-    if (groupIn(report.allocation)?.ephemeralDisk?.migrate) this.#options.environment.disks.hold(id);
+    const group = groupIn(report.allocation);
+    if (group && hasStickyDisk(group)) this.#options.environment.disks.hold(id);
     this.#ended.set(id, this.#options.environment.clock.nowMs());
     const ended = this.#runners.get(id);
     if (ended) this.#beginFollowers(ended, false);

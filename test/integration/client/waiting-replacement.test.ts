@@ -80,3 +80,11 @@ test("a replacement that is stopped while it waits starts no task during its shu
   await eventually("the third has ended", () => servers.updates.get(third.id)?.clientStatus === "complete");
   expect(servers.updates.get(third.id)?.taskStates?.["main"]?.events?.map(({ type }) => type)).toEqual(["Received"]);
 });
+
+test("garbage collection spares a sticky disk until the servers release it", async () => {
+  await dataSeenBy(second);
+  const plain = allocationOf(newId(3), jobOf("plain", "batch", [shellTask("main", "true")]));
+  servers.place(plain);
+  await eventually("a later allocation may be removed", () => client.allocations.endedIds.includes(plain.id));
+  expect(client.allocations.endedIds).toEqual([plain.id]);
+});
