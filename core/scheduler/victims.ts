@@ -170,8 +170,9 @@ class VictimSearch {
       const version = allocations.versionAt(slot);
       const { priority } = version.job;
       if (!mayEvict(job, priorityMax, version.job)) continue;
-      // An eviction would not end such an allocation any sooner, and its finished work would run again.
-      if (isWindingDown(store, slot)) continue;
+      // An eviction would not end such an allocation any sooner, and its finished work would run again. One with a
+      // single task never lingers, which saves decoding the states of most candidates.
+      if ((version.group.tasks ?? []).length > 1 && isWindingDown(store, slot)) continue;
       found.push({ slot, usage: allocations.usageAt(slot), priority, version, distance: 0 });
     }
     return found.sort((one, other) => other.priority - one.priority);
