@@ -27,7 +27,7 @@ export async function awaitEnd(context: Context, id: string, namespace: string):
 
 function report(context: Context, job: Job, allocations: readonly AllocListStub[]): number {
   const undone = undoneAmong(job, allocations);
-  const failed = undone.find((each) => each.clientStatus !== "complete");
+  const failed = undone.find(({ clientStatus }) => clientStatus === "failed" || clientStatus === "lost");
   const problem = failed && !job.stop ? "has failed" : problemOf(job, allocations, undone.length > 0);
   context.io.out(`==> ${timestamp(context.nowMs())}: Job ${JSON.stringify(job.id)} ${problem ?? "is complete"}\n`);
   const explained = failed && explainFailure(failed, context.program, idShower(context.flags.bool("verbose")));

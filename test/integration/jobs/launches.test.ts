@@ -136,6 +136,16 @@ test("a dispatch with -wait fails if a sysbatch job is interrupted, or finds no 
   ]);
 });
 
+test("a dispatch with -wait fails if the job is scaled down before its work is done", async () => {
+  const { Job } = scriptJob("shrunk", "exec sleep 900", { type: "batch" }) as { Job: object };
+  await agent.call("/v1/jobs", { Job: { ...Job, ParameterizedJob: {} } });
+  const waiting = drover(["job", "dispatch", "-wait", "shrunk"], folder, agent.address);
+  const children = () => agent.call<{ ID: string; Status: string }[]>("/v1/jobs?prefix=shrunk/");
+  await until("the child runs", async () => (await children())[0]?.Status === "running");
+  await drover(["job", "scale", "-detach", (await children())[0]?.ID ?? "", "0"], folder, agent.address);
+  expect(await waiting).toMatchObject({ code: 1, out: expect.stringContaining("was interrupted") as string });
+});
+
 test("a group is scaled up and down within the limits of its policy", async () => {
   const more = { type: "batch", group: { Scaling: { Enabled: true, Min: 1, Max: 3 } } };
   await agent.call("/v1/jobs", scriptJob("crew", "exec sleep 900", more));
