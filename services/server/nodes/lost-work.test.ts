@@ -207,19 +207,26 @@ test.each(["before", "after"])("work runs once if its replacement is lost too, %
   await region.loseNode(2);
   await region.join(1);
   expect(region.statuses).toEqual(["stop complete", "stop lost"]);
+  expect(region.store.job("default", "web")?.status).toBe("dead");
 });
 
-test("work runs once if it has finished before the stop of a drain reaches its node, and no other has room", async () => {
+test.each([
+  ["once if it finishes before", false, ["run complete"]],
+  ["again if it ends only after", true, ["stop complete", "run pending"]],
+])("work runs %s the stop of a drain reaches its node", async (_, isStopped, statuses) => {
   const region = new Region("batch", { tasks: [main] });
   await region.start();
-  region.exit("main");
   const { id: nodeId } = sampleNode(1);
   const drainSpec = { deadlineNs: -1, ignoreSystemJobs: false };
   await region.nodeChanges.drain(nodeId, { nodeId, drainSpec, markEligible: false, meta: null }, "");
   await region.pass(2);
+  if (isStopped) region.stop();
+  region.exit("main");
   await region.report();
+  await region.pass(2);
+  expect(region.store.job("default", "web")?.status).toBe(isStopped ? "pending" : "dead");
   await region.join(2);
-  expect(region.statuses).toEqual(["stop complete"]);
+  expect(region.statuses).toEqual(statuses);
 });
 
 test("work runs again if only one of its main tasks has finished", async () => {

@@ -12,9 +12,26 @@ import { decodeBinary, encodeBinary } from "#core/wire";
  * This is decided before the reports enter the log, so that existing entries keep their meaning.
  */
 export function withLostWorkSettled(store: Store, reports: readonly AllocationReport[]): AllocationReport[] {
-  return reports.flatMap((report) =>
-    hasFailedByItself(store, report) ? [recovery(report), report] : (settled(store, report) ?? []),
-  );
+  return reports.flatMap((report) => {
+    if (hasFailedByItself(store, report)) return [bare(report, "complete"), report];
+    if (hasFinishedBeforeMove(store, report)) return [bare(report, "lost"), report];
+    return settled(store, report) ?? [];
+  });
+}
+
+/**
+ * Whether a batch allocation that was drained or evicted had finished its work before the stop reached it, and has no
+ * replacement yet.
+ */
+function hasFinishedBeforeMove(store: Store, { id, clientStatus, details }: AllocationReport): boolean {
+  const { allocations } = store;
+  const slot = clientStatus === "complete" ? allocations.slotOf(id) : undefined;
+  if (slot === undefined || allocations.isLiveAt(slot) || hasEnded(allocations.clientAt(slot))) return false;
+  const isMoved =
+    allocations.desiredAt(slot) === "evict" || store.controlAt(slot).desiredDescription === stopReasons.migrated;
+  if (!isMoved || allocations.columns.isReplaced.get(slot) === 1) return false;
+  const read = decodeBinary(AllocationDetails, details);
+  return read.ok && hasFinishedWork(allocations.versionAt(slot), read.value.taskStates);
 }
 
 /**
@@ -31,11 +48,11 @@ function hasFailedByItself(store: Store, { id, clientStatus, details }: Allocati
 }
 
 /**
- * Returns a report that takes back the stop of a lost allocation, so that the reschedule policy applies to the failure
- * that follows it in the same entry. The state machine takes a stop back only for the status `complete`.
+ * Returns a report that only changes the status. The state machine takes a stop back only when the status changes from
+ * `lost` to `complete`, so such a report supplies the missing half before the real one follows in the same entry.
  */
-function recovery(report: AllocationReport): AllocationReport {
-  return { ...report, clientStatus: "complete", details: new Uint8Array(), services: null, isHealthy: null };
+function bare(report: AllocationReport, clientStatus: "complete" | "lost"): AllocationReport {
+  return { ...report, clientStatus, details: new Uint8Array(), services: null, isHealthy: null };
 }
 
 /** Returns the slot of an allocation if it belongs to a batch job and counts as lost. */
