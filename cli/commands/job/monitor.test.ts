@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { err, ok } from "#core/base";
 import { AllocListStub, AllocMetric, Evaluation, TaskEvent, TaskState } from "#core/model";
 import { empty } from "#core/schema";
@@ -7,15 +7,17 @@ import { monitorEvaluation } from "./monitor.ts";
 
 /**
  * Returns a context whose fake API serves `evaluation`, and one of the allocation `lists` per request. The last list
- * repeats.
+ * repeats. The same is true for the lists of the job's `evaluations`.
  */
 function contextOf(
   lists: unknown[],
   evaluation: Partial<Evaluation> = {},
+  evaluations: unknown[] = [ok([])],
 ): { readonly context: Context; readonly written: string[] } {
   const written: string[] = [];
   let nowMs = 0;
   const write = (text: string): void => void written.push(text);
+  const next = (answers: unknown[]): unknown => (answers.length > 1 ? answers.shift() : answers[0]);
   const context = {
     program: "drover",
     io: { out: write, err: write },
@@ -27,7 +29,7 @@ function contextOf(
     },
     api: {
       read: () => Promise.resolve(ok(empty(Evaluation, { id: "e", status: "complete", ...evaluation }))),
-      list: () => Promise.resolve(lists.length > 1 ? lists.shift() : lists[0]),
+      list: (endpoint: string) => Promise.resolve(next(endpoint === "job.evaluations" ? evaluations : lists)),
     },
   };
   return { context: context as unknown as Context, written };
@@ -93,4 +95,27 @@ test.each([
   const { context, written } = contextOf([ok([pending]), ok([{ ...pending, desiredStatus, clientStatus }])]);
   expect(await monitorEvaluation(context, "e", false)).toBe(1);
   expect(written.join("")).toContain("The contact with the node of 1 of 1 allocation was lost");
+});
+
+describe("allocations that wait for their predecessors", () => {
+  const checkThatIs = (status: Evaluation["status"]) =>
+    ok([empty(Evaluation, { triggeredBy: "max-disconnect-timeout", previousEval: "e", status })]);
+  const placedLater = (clientStatus: AllocListStub["clientStatus"]) =>
+    ok([empty(AllocListStub, { id: "a", createIndex: 9, desiredStatus: "run", clientStatus })]);
+
+  test.each([
+    ["running", 0],
+    ["failed", 1],
+  ] as const)("decide the exit code once they are placed (%s)", async (clientStatus, code) => {
+    for (const checks of [[checkThatIs("pending"), checkThatIs("canceled")], [checkThatIs("canceled")]]) {
+      const { context } = contextOf([ok([]), placedLater(clientStatus)], {}, checks);
+      expect(await monitorEvaluation(context, "e", false)).toBe(code);
+    }
+  });
+
+  test("make the command fail if the wait does not end", async () => {
+    const { context, written } = contextOf([ok([])], {}, [checkThatIs("pending")]);
+    expect(await monitorEvaluation(context, "e", false)).toBe(1);
+    expect(written.join("")).toContain("still wait for earlier ones");
+  });
 });

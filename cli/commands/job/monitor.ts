@@ -54,6 +54,8 @@ class Monitor {
   /** The index at which the evaluation was created. Allocations with a lower index existed before it. */
   #createIndex = 0;
   #isTriggered = false;
+  /** The request for the allocations of the whole job, if later evaluations have placed some of them. */
+  #laterOfJob: { readonly params: { id: string }; readonly query: { namespace: string } } | undefined;
 
   constructor(context: Context, evalId: string, verbose: boolean) {
     this.#context = context;
@@ -82,8 +84,39 @@ class Monitor {
       if (code !== 0) return code;
       // If there is a deployment, follow it: it shows more reliably than the allocations whether the tasks work.
       const { deploymentId } = evaluation.value;
-      return deploymentId === "" ? this.#settle(allocs) : followDeployment(this.#context, deploymentId, this.#verbose);
+      if (deploymentId !== "") return followDeployment(this.#context, deploymentId, this.#verbose);
+      return this.#followPlacements(evaluation.value, allocs);
     }
+  }
+
+  /**
+   * Follows the new allocations. With `stop_on_client_after`, later evaluations place them, once their predecessors
+   * have ended.
+   */
+  async #followPlacements(evaluation: Evaluation, placed: Result<readonly AllocListStub[]>): Promise<number> {
+    const request = { params: { id: evaluation.jobId }, query: { namespace: evaluation.namespace } };
+    const deadlineMs = this.#context.nowMs() + SETTLE_MS_MAX;
+    for (let isFirst = true; this.#context.nowMs() < deadlineMs; isFirst = false) {
+      const all = await untilAnswered(this.#context, () =>
+        this.#context.api.list("job.evaluations", Evaluation, request),
+      );
+      if (!all.ok) return fail(this.#context, "Error querying evaluations: ", all.failure);
+      const checks = all.value.filter(isPredecessorCheck);
+      if (checks.every(isEvaluationOver)) {
+        if (isFirst && !checks.some(({ previousEval }) => previousEval === evaluation.id)) return this.#settle(placed);
+        this.#laterOfJob = request;
+        const newest = all.value
+          .filter(({ status }) => status === "complete")
+          .reduce((one, other) => (other.modifyIndex > one.modifyIndex ? other : one), evaluation);
+        return (newest.id !== evaluation.id && this.#finish(newest)) || this.#settle(await this.#readAllocations());
+      }
+      if (isFirst) this.#title("Waiting for earlier allocations to end, because of stop_on_client_after");
+      await this.#context.sleep(POLL_MS);
+      if (this.#context.signal.aborted) return this.#interrupted();
+    }
+    this.#title(`The new allocations still wait for earlier ones after ${SETTLE_MS_MAX / 1000} s`);
+    hintAtWhy(this.#context, { id: evaluation.jobId, namespace: evaluation.namespace });
+    return EXIT_FAILED;
   }
 
   async #update(evaluation: Evaluation): Promise<Result<readonly AllocListStub[]>> {
@@ -102,15 +135,20 @@ class Monitor {
   }
 
   async #readAllocations(): Promise<Result<readonly AllocListStub[]>> {
-    const allocs = await untilAnswered(this.#context, () =>
-      this.#context.api.list("evaluation.allocations", AllocListStub, { params: { id: this.#evalId } }),
-    );
+    const allocs = await untilAnswered(this.#context, () => this.#listAllocations());
     if (!allocs.ok) return allocs;
     for (const alloc of allocs.value) this.#allocation(alloc);
     // A failed or lost allocation that was replaced in the meantime still counts as a failure of this evaluation.
     const counts = ({ desiredStatus, clientStatus }: AllocListStub): boolean =>
       desiredStatus === "run" || clientStatus === "failed" || clientStatus === "lost";
     return ok(allocs.value.filter(counts));
+  }
+
+  async #listAllocations(): Promise<Result<readonly AllocListStub[]>> {
+    const { api } = this.#context;
+    if (!this.#laterOfJob) return api.list("evaluation.allocations", AllocListStub, { params: { id: this.#evalId } });
+    const all = await api.list("job.allocations", AllocListStub, this.#laterOfJob);
+    return all.ok ? ok(all.value.filter(({ createIndex }) => createIndex > this.#createIndex)) : all;
   }
 
   /** Waits until it is clear whether the tasks work. If an allocation fails or is lost, the command fails. */
@@ -232,6 +270,11 @@ class Monitor {
   #line(text: string): void {
     this.#context.io.out(`    ${timestamp(this.#context.nowMs())}: ${text}\n`);
   }
+}
+
+/** Whether this is the evaluation that the scheduler keeps pending while allocations wait for their predecessors. */
+function isPredecessorCheck({ triggeredBy, previousEval }: Evaluation): boolean {
+  return triggeredBy === "max-disconnect-timeout" && previousEval !== "";
 }
 
 function restartsOf({ taskStates }: AllocListStub): number {
