@@ -6,6 +6,7 @@ import {
   MigrateStrategy,
   Resources,
   type TaskGroup,
+  TaskState,
 } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
@@ -225,6 +226,28 @@ describe("a drain", () => {
     await region.nodeChanges.setEligibility(sampleNode(1).id, "eligible");
     await region.pass(2);
     expect(region.on("low")).toEqual([1, 0]);
+  });
+
+  test.each([
+    ["they have ended", "dead", 2],
+    ["its deadline", "running", 60],
+  ] as const)("waits for the remaining tasks of a failed allocation until %s", async (_, lastState, seconds) => {
+    const region = await DrainRegion.of(1);
+    await region.run({ id: "report", type: "batch" });
+    await region.pass(2);
+    const fail = (state: TaskState["state"]): void => {
+      const taskStates = { cleanup: empty(TaskState, { state }) };
+      const known = { id: region.store.allocations.idAt(0), clientDescription: "", networkStatus: null };
+      const report = packReport({ ...known, clientStatus: "failed", taskStates, deploymentStatus: null });
+      void region.nodes.report(sampleNode(1).id, "s", [report]);
+    };
+    fail("running");
+    await region.drain(60);
+    await region.pass(10);
+    expect(region.drained).toBe("draining");
+    fail(lastState);
+    await region.pass(seconds);
+    expect(region.drained).toBe("complete");
   });
 
   test("can be canceled, and allocations that have not moved yet stay on the node", async () => {

@@ -1,5 +1,5 @@
 import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import { isDiskMoving, type JobCounts, type Store, isMigrating } from "#core/store";
+import { isDiskMoving, type JobCounts, type Store, isMigrating, readAllocation } from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -24,7 +24,9 @@ export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
     store.csi.claimsOf(allocations.idAt(slot)).some(({ problem }) => !isLate || problem === "");
   // Operators switch a node off when its drain is complete, so ephemeral disks must have left it by then.
   const isBusy = (slot: number): boolean =>
-    !hasEnded(allocations.clientAt(slot)) || (!isLate && isDiskMoving(store, slot)) || hasClaims(slot);
+    !hasEnded(allocations.clientAt(slot)) ||
+    (!isLate && (isDiskMoving(store, slot) || isStillFailing(store, slot))) ||
+    hasClaims(slot);
   // A disconnected node may still return and finish its part, but the drain waits for that only until the deadline.
   const isGone = node.status === "down" || (node.status === "disconnected" && isLate);
   const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (!isGone && isBusy(slot));
@@ -40,6 +42,12 @@ export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const isLast = left.every((slot) => isSystemJob(allocations.jobAt(slot)));
   if (!isLast && !isLate) return { kind: "wait", slots: staying };
   return { kind: "move", slots: needsPlugins ? staying.filter((slot) => !isPlugin(slot)) : staying };
+}
+
+/** Whether an allocation has failed, and its other tasks are still ending or its poststop tasks have yet to finish. */
+function isStillFailing(store: Store, slot: number): boolean {
+  if (store.allocations.clientAt(slot) !== "failed") return false;
+  return Object.values(readAllocation(store, slot).alloc.taskStates ?? {}).some(({ state }) => state !== "dead");
 }
 
 function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
