@@ -127,9 +127,13 @@ class Restart {
     return confirm(this.#context, question);
   }
 
-  async #restart({ id, taskStates }: AllocListStub): Promise<Result<Allocation>> {
+  async #restart({ id }: AllocListStub): Promise<Result<Allocation>> {
     const { api, flags } = this.#context;
     if (flags.bool("reschedule")) return this.#replace(id);
+    // A task may have crashed during earlier batches, and that restart must not be taken for the one asked for here.
+    const current = await this.#read(id);
+    if (!current.ok) return this.#failed(id, current.failure.message);
+    const { taskStates } = current.value;
     const { tasks } = this.#options;
     const names = Object.entries(taskStates ?? {})
       .filter(([name, { state }]) => state === "running" && (tasks.length === 0 || tasks.includes(name)))
@@ -167,9 +171,7 @@ class Restart {
     for (let waitedMs = 0; waitedMs < BATCH_MS_MAX; waitedMs += POLL_MS) {
       await this.#context.sleep(POLL_MS);
       if (this.#context.signal.aborted) return this.#failed(id, "interrupted");
-      const read = await untilAnswered(this.#context, () =>
-        this.#context.api.read("allocation.read", Allocation, { params: { id } }),
-      );
+      const read = await this.#read(id);
       if (!read.ok) return this.#failed(id, read.failure.message);
       const { clientStatus, clientDescription } = read.value;
       if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, clientDescription);
@@ -177,6 +179,12 @@ class Restart {
       isExplained ||= this.#explainRetry(read.value);
     }
     return this.#failed(id, `its tasks do not run again after ${BATCH_MS_MAX / 60_000} minutes`);
+  }
+
+  #read(id: string): Promise<Result<Allocation>> {
+    return untilAnswered(this.#context, () =>
+      this.#context.api.read("allocation.read", Allocation, { params: { id } }),
+    );
   }
 
   /** Says so if a task has failed and waits for its next attempt, which can take minutes. Returns whether one has. */

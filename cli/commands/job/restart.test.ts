@@ -1,0 +1,30 @@
+import { expect, test } from "vitest";
+import { ok } from "#core/base";
+import { Allocation, AllocListStub, JobListStub, TaskState } from "#core/model";
+import { empty } from "#core/schema";
+import type { Context } from "#cli/shell";
+import { command } from "./restart.ts";
+
+test("a crash since the start of the command is not taken for the restart that it asks for", async () => {
+  const statesAfter = (restarts: number) => ({ main: empty(TaskState, { state: "running", restarts }) });
+  const known = { id: "a", desiredStatus: "run", clientStatus: "running" } as const;
+  const listed = empty(AllocListStub, { ...known, taskStates: statesAfter(0) });
+  const restartsByRead = [1, 1, 1, 2];
+  const context = {
+    args: ["web"],
+    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
+    io: { out: () => undefined },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(),
+    api: {
+      list: (endpoint: string) =>
+        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
+      call: () => Promise.resolve(ok({})),
+      read: () =>
+        Promise.resolve(ok(empty(Allocation, { ...known, taskStates: statesAfter(restartsByRead.shift() ?? 2) }))),
+    },
+  };
+  expect(await command.run(context as unknown as Context)).toBe(0);
+  expect(restartsByRead).toEqual([]);
+});
