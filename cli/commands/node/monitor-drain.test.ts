@@ -33,3 +33,19 @@ test("the monitor of a stalled drain names the remaining jobs only once", async 
   expect(written.join("").match(/still on the node: web, api\n/g)).toHaveLength(1);
   expect(written.at(-1)).toContain("`drover job status web`");
 });
+
+test("the monitor does not claim that lost allocations have stopped", async () => {
+  const written: string[] = [];
+  const nodes = [empty(Node, { drainStrategy: empty(DrainStrategy) }), empty(Node)];
+  const allocs = (["running", "lost"] as const).map((clientStatus) => empty(Allocation, { id: "a", clientStatus }));
+  const context = {
+    io: { out: (text: string) => written.push(text) },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(),
+    api: { read: () => Promise.resolve(ok(nodes.shift())), list: () => Promise.resolve(ok([allocs.shift()])) },
+  };
+  await monitorDrain(context as unknown as Context, "n");
+  expect(written.join("")).toContain("its tasks may still run");
+  expect(written.join("")).not.toContain("have stopped");
+});

@@ -99,8 +99,10 @@ class DrainMonitor {
       this.#line(`Drain canceled for node ${this.#nodeId}`);
       return 1;
     }
-    const isEmpty = [...this.#seen.values()].every(({ clientStatus }) => hasEnded(clientStatus));
-    if (isEmpty) this.#line(`All allocations on node ${JSON.stringify(this.#nodeId)} have stopped`);
+    const statuses = Array.from(this.#seen.values(), ({ clientStatus }) => clientStatus);
+    const node = JSON.stringify(this.#nodeId);
+    if (statuses.includes("lost")) this.#line(`The contact with node ${node} was lost, so its tasks may still run`);
+    else if (statuses.every(hasEnded)) this.#line(`All allocations on node ${node} have stopped`);
     this.#line(`Drain complete for node ${this.#nodeId}`);
     return 0;
   }
