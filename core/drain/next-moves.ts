@@ -1,5 +1,5 @@
 import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import { isDiskMoving, type JobCounts, type Store, isMigrating, readAllocation } from "#core/store";
+import { isDiskMoving, type JobCounts, type Store, isMigrating, isStillFailing } from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -42,12 +42,6 @@ export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const isLast = left.every((slot) => isSystemJob(allocations.jobAt(slot)));
   if (!isLast && !isLate) return { kind: "wait", slots: staying };
   return { kind: "move", slots: needsPlugins ? staying.filter((slot) => !isPlugin(slot)) : staying };
-}
-
-/** Whether an allocation has failed, and its other tasks are still ending or its poststop tasks have yet to finish. */
-function isStillFailing(store: Store, slot: number): boolean {
-  if (store.allocations.clientAt(slot) !== "failed") return false;
-  return Object.values(readAllocation(store, slot).alloc.taskStates ?? {}).some(({ state }) => state !== "dead");
 }
 
 function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {

@@ -1,7 +1,7 @@
 import { Heap } from "#core/base";
 import type { DueLaunch } from "#core/fsm";
 import { isScheduled, type Job } from "#core/model";
-import { dueLaunchMs, rowKey, type Store } from "#core/store";
+import { dueLaunchMs, isLaunchEnding, rowKey, type Store } from "#core/store";
 
 /** The maximum number of launches in one log entry. */
 const AT_ONCE_MAX = 200;
@@ -39,17 +39,22 @@ export class Launches {
     if (launchMs !== undefined) this.#add({ key, namespace, jobId, launchMs, afterMs, isForced: false });
   }
 
-  /** Removes and returns the launches that are due. A job that has missed several launches is launched once. */
+  /**
+   * Removes and returns the launches that are due. A job that has missed several launches is launched once. A launch
+   * that would overlap with tasks that are still ending stays due.
+   */
   takeDue(store: Store, nowMs: number): Next[] {
     for (const { namespace, id } of this.#unread.splice(0, READ_MAX)) this.update(store, namespace, id, nowMs);
-    const due: Next[] = [];
+    const [due, held]: [Next[], Next[]] = [[], []];
     for (let next = this.#heap.peek(); next !== undefined && next.launchMs <= nowMs; next = this.#heap.peek()) {
       if (due.length === AT_ONCE_MAX) break;
       this.#heap.pop();
       if (this.#next.get(next.key) !== next) continue;
       this.#next.delete(next.key);
-      due.push(next);
+      const job = store.job(next.namespace, next.jobId);
+      (job && isLaunchEnding(store, job) ? held : due).push(next);
     }
+    this.putBack(held);
     return due;
   }
 

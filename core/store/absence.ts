@@ -1,4 +1,5 @@
 import { drainLimitNsOf, hasEnded, isSilent, isSystemJob, type Task, type TaskGroup } from "#core/model";
+import { readAllocation } from "./read-allocation.ts";
 import type { Store } from "./store.ts";
 
 /** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
@@ -83,4 +84,10 @@ function silentSinceMs({ allocations, nodes }: Store, slot: number): number | un
 /** Whether an allocation was told to stop, and its node has not reported its end yet. */
 export function isStopping({ allocations }: Store, slot: number): boolean {
   return allocations.desiredAt(slot) !== "run" && !hasEnded(allocations.clientAt(slot));
+}
+
+/** Whether an allocation has failed, and its other tasks are still ending or its poststop tasks have yet to finish. */
+export function isStillFailing(store: Store, slot: number): boolean {
+  if (store.allocations.clientAt(slot) !== "failed") return false;
+  return Object.values(readAllocation(store, slot).alloc.taskStates ?? {}).some(({ state }) => state !== "dead");
 }

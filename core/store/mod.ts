@@ -3,7 +3,7 @@
  * numbers, with sums and counts that every write updates. Everything else is stored as immutable rows. Only `core/fsm`
  * may write.
  */
-export { absenceEndMs, absenceRules, isExclusive, isStopping, mayStillRun } from "./absence.ts";
+export { absenceEndMs, absenceRules, isExclusive, isStillFailing, isStopping, mayStillRun } from "./absence.ts";
 export { type SharedMetric } from "./allocation-table.ts";
 export { BASE_BYTES_MAX, RECORD_BYTES_MAX } from "./byte-store.ts";
 export { type ChangeSet, type TableName } from "./change.ts";
@@ -20,7 +20,7 @@ export {
   writePlacementRow,
 } from "./placement-batch.ts";
 export { dueLaunchMs } from "./due-launch.ts";
-export { wouldOverlap } from "./overlap.ts";
+export { isLaunchEnding, wouldOverlap } from "./overlap.ts";
 export { type HostPort } from "./port-set.ts";
 export type { QuotaAccount } from "./quota-account.ts";
 export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";

@@ -1,8 +1,25 @@
-import type { Job } from "#core/model";
+import { isSilent, type Job } from "#core/model";
+import { isStillFailing, isStopping } from "./absence.ts";
+import { rowKey } from "./row-table.ts";
 import type { Store } from "./store.ts";
 
 /** Whether `prohibit_overlap` prevents a launch of a periodic job now, because an earlier one has not ended. */
 export function wouldOverlap(store: Store, { namespace, id, periodic }: Job): boolean {
   const { pending = 0, running = 0 } = store.summary(namespace, id)?.children ?? {};
   return periodic?.prohibitOverlap === true && pending + running > 0;
+}
+
+/**
+ * Whether a job with `prohibit_overlap` has to wait for the tasks of its latest launch. A launched job counts as ended as
+ * soon as it is stopped or has failed, although its tasks may still run. A silent node will not report their end.
+ */
+export function isLaunchEnding(store: Store, job: Job): boolean {
+  if (job.periodic?.prohibitOverlap !== true || wouldOverlap(store, job)) return false;
+  const { allocations, nodes } = store;
+  const [latest] = store.jobs.values(rowKey(job.namespace, `${job.id}/periodic-`), { isReversed: true });
+  const isReachable = (slot: number): boolean =>
+    !isSilent(nodes.at(allocations.columns.node.get(slot))?.status ?? "down");
+  return (latest ? allocations.ofJob(job.namespace, latest.id) : []).some(
+    (slot) => isReachable(slot) && (isStopping(store, slot) || isStillFailing(store, slot)),
+  );
 }

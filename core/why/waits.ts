@@ -1,7 +1,16 @@
 import { shortId } from "#core/base";
 import { hasEnded, isParameterized, isSilent, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
-import { absenceEndMs, dueLaunchMs, isBroken, isStopping, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
+import {
+  absenceEndMs,
+  dueLaunchMs,
+  isBroken,
+  isLaunchEnding,
+  isStopping,
+  nextAttemptAt,
+  type Store,
+  wouldOverlap,
+} from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
@@ -39,6 +48,10 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
     const message = "An earlier launch has not ended, so `prohibit_overlap` skips further launches.";
     const remedy = `Find it with ${jobCommand("job status", job)}, and wait for it or stop it.`;
     return empty(JobWait, { kind: "overlap", message, remedy });
+  }
+  if (untilMs !== null && isLaunchEnding(store, job)) {
+    const message = "The tasks of the latest launch are still ending, so `prohibit_overlap` delays the next one.";
+    return empty(JobWait, { kind: "overlap", message, remedy: `Find them with ${jobCommand("job status", job)}.` });
   }
   const message = scheduleText(scheduledMs, untilMs);
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
