@@ -147,9 +147,12 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
   });
 
   test("continue when the control planes of their callers are killed, and end as expected", async () => {
+    // This caller goes first, because `shifting` rolls back unless its shares arrive within 30 s of the takeover.
+    await world.sidecarOf("held-1").end("SIGKILL");
+    await caller("held");
     await settle("v1", "v2");
-    await Promise.all(["web-1", "held-1"].map((id) => world.sidecarOf(id).end("SIGKILL")));
-    await Promise.all([caller("web"), caller("held")]);
+    await world.sidecarOf("web-1").end("SIGKILL");
+    await caller("web");
     await settled("v2");
     expect(await rollouts.withdrawing.end()).toMatchObject({
       code: 2,
