@@ -236,7 +236,7 @@ export class AllocMachine {
    */
   #outrun(): boolean {
     if (!this.#isOverdue || this.#hasOutrun || this.#live().every((task) => task.isEnding)) return false;
-    if ([...this.#unconfirmedRuns].some(([name, run]) => this.#named(name).liveRun === run)) return false;
+    if ([...this.tasks].some((task) => this.#mayHaveExited(task))) return false;
     this.#hasOutrun = true;
     this.#isStopping = true;
     this.#mayKill = true;
@@ -279,7 +279,13 @@ export class AllocMachine {
     const leader = this.#live().filter((task) => task.spec.leader);
     const others = this.#live().filter((task) => !task.spec.sidecar);
     const next = [leader, others, this.#live()].find((group) => group.length > 0) ?? [];
-    return this.#killAll(next, undefined, nowMs);
+    // A kill would make work that has already finished count as interrupted, and that work would run again.
+    const due = next.filter((task) => task.spec.restart.onSuccess || !this.#mayHaveExited(task));
+    return this.#killAll(due, undefined, nowMs);
+  }
+
+  #mayHaveExited({ spec, liveRun }: TaskMachine): boolean {
+    return liveRun !== undefined && this.#unconfirmedRuns.get(spec.name) === liveRun;
   }
 
   #followFailure(nowMs: number): boolean {

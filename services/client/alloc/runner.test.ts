@@ -236,6 +236,16 @@ test.each([
   expect(runner.report.status.status).toBe(status);
 });
 
+test.each(["suspended", "restarted"])("a stop keeps the work that ended while the agent was %s", async (fault) => {
+  const [time, job] = [new ManualTime(), jobWith("batch", {})];
+  const { runner: first, driver, reportExit } = await runWithLateExit(time, job);
+  if (fault === "restarted") first.detach();
+  const runner = fault === "restarted" ? runWith({ ...driver, exitTimeMs: () => undefined }, time, job) : first;
+  runner.update({ ...runner.allocation, desiredStatus: "stop" });
+  await reportExit(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
 test("a lost allocation is stopped once the driver has reported the exit of a task that would be restarted", async () => {
   const job = jobWith("batch", { restartPolicy: empty(RestartPolicy, { attempts: 1, delayNs: 60e9, mode: "fail" }) });
   const { runner, reportExit } = await runWithLateExit(new ManualTime(), job);

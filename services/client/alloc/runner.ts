@@ -104,9 +104,8 @@ export class AllocRunner {
     const { stateDirectory, logger } = environment;
     const hooks = openHooks(stateDirectory, { allocId: allocation.id, logger, environment });
     if (!hooks.ok) return hooks;
-    return ok(
-      new AllocRunner(allocation, { ...parts.value, hooks: hooks.value }, environment, store, observer, restored),
-    );
+    const allParts = { ...parts.value, hooks: hooks.value };
+    return ok(new AllocRunner(allocation, allParts, environment, store, observer, restored));
   }
 
   get allocation(): Allocation {
@@ -212,7 +211,7 @@ export class AllocRunner {
 
   stop(skipShutdownDelay: boolean): void {
     const drains = !this.isStopping && !skipShutdownDelay && rulesOf(this.#group).drainLimitNs !== 0;
-    this.#transition(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
+    this.#afterLookingForExits(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
     if (drains) void this.proxies.drain().then(() => this.#transition(() => this.#machine.timer("drain", this.#nowMs)));
   }
 
@@ -442,10 +441,13 @@ export class AllocRunner {
   #carryOut(effect: AllocEffect): void {
     if (effect.kind === "task") return this.#task(effect.task).carryOut(effect.effect);
     if (effect.kind === "disarm") return this.#timers.disarm(effect.timer);
-    this.#timers.arm(effect.timer, effect.delayMs, () => {
-      for (const task of this.#tasks.values()) if (task.hasUnreportedExit) this.#machine.expectExit(task.name);
-      this.#transition(() => this.#machine.timer(effect.timer, this.#nowMs));
-    });
+    const fire: Transition = () => this.#machine.timer(effect.timer, this.#nowMs);
+    this.#timers.arm(effect.timer, effect.delayMs, () => this.#afterLookingForExits(fire));
+  }
+
+  #afterLookingForExits(transition: Transition): void {
+    for (const task of this.#tasks.values()) if (task.hasUnreportedExit) this.#machine.expectExit(task.name);
+    this.#transition(transition);
   }
 
   #inJob(): GroupInJob {
@@ -475,16 +477,10 @@ export class AllocRunner {
   }
 
   #runHooks(all: Waiter): Promise<HookResult> {
-    const environment = this.#environment;
+    const [environment, hooks] = [this.#environment, this.#hooks];
     const places = allocPlaces(environment.allocDirectory, this.#allocation.id);
     const needed = hookList.alloc.filter((hook) => hook.isNeeded(this.#inJob(), environment));
-    return this.#hooks.run(needed, "", () => ({
-      ...this.#inJob(),
-      ...all,
-      environment,
-      places,
-      added: this.#hooks.added(),
-    }));
+    return hooks.run(needed, "", () => ({ ...this.#inJob(), ...all, environment, places, added: hooks.added() }));
   }
 
   /** Undoes the hooks after the last task has ended, and after the drivers have removed the containers that used them. */
