@@ -50,3 +50,7 @@ test.each(["group", "task"] as const)("work that outlives its agent in the delay
   expect(machine.task("main")?.phase).toBe("killing");
   expect(isFinishedAfterExit(machine)).toBe(false);
 });
+
+test.each(["group", "task"] as const)("work that `agent stop-tasks` ends in the delay of its %s is not done", (of) => {
+  expect(isFinishedAfterExit(resumedInDelay(of, { isRestartAsked: true, isFailing: true }))).toBe(false);
+});

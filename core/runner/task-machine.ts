@@ -362,7 +362,8 @@ export class TaskMachine {
   }
 
   #killedAndDead(nowMs: number): void {
-    if (this.#phase === "killing") this.#emit(events.killed(), nowMs);
+    // A restart or `agent stop-tasks` may have signaled the task although its shutdown delay has not passed.
+    if (this.#phase === "killing" || this.#isRestartAsked) this.#emit(events.killed(), nowMs);
     this.#die(false, nowMs);
   }
 
