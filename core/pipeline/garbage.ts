@@ -8,6 +8,7 @@ import {
   isDeploymentOf,
   isEvaluationOver,
   isParent,
+  isSilent,
   type Job,
   type Node,
 } from "#core/model";
@@ -156,6 +157,17 @@ function mayRunAgain({ namespaces }: Store, job: Job): boolean {
   return job.type === "service" || (job.taskGroups ?? []).some(({ count, scaling }) => count === 0 && scaling?.enabled);
 }
 
+/**
+ * Whether the tasks of a stopped allocation may not have ended yet. If it were removed, the drain of its node would seem
+ * complete, and nothing would show what its replacement waits for.
+ */
+function isEndAwaited(store: Store, slot: number, nowMs: number): boolean {
+  if (mayStillRun(store, slot, nowMs)) return true;
+  const { allocations, nodes } = store;
+  if (allocations.clientAt(slot) !== "running") return false;
+  return !isSilent(nodes.at(allocations.columns.node.get(slot))?.status ?? "down");
+}
+
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {
   if (job.status !== "dead" || job.submitTimeMs > nowMs - rules.jobAgeMs) return false;
   if (isParent(job) && !job.stop) return false;
@@ -163,7 +175,7 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
   const counts = store.allocations.countsOf(job.namespace, job.id);
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;
-  if (store.allocations.ofJob(job.namespace, job.id).some((slot) => mayStillRun(store, slot, nowMs))) return false;
+  if (store.allocations.ofJob(job.namespace, job.id).some((slot) => isEndAwaited(store, slot, nowMs))) return false;
   const evaluations = store.evaluationsOf(job.namespace, job.id);
   // Node evaluations that placed nothing are ignored. Every node change evaluates all sysbatch jobs, so in a busy
   // region such a job would otherwise always have a recent evaluation, and would never be collected.
@@ -199,7 +211,7 @@ function isCollectableEvaluation(
   const isNeeded = (slot: number): boolean =>
     (isDone(slot) && (job?.type === "batch" || hasNode(slot))) ||
     store.allocations.isLiveAt(slot) ||
-    mayStillRun(store, slot, nowMs) ||
+    isEndAwaited(store, slot, nowMs) ||
     isDiskAwaited(store, slot) ||
     (job !== undefined && !job.stop && isBroken(store, slot));
   return !slots.some(isNeeded);

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { findGarbage, type Garbage } from "#core/pipeline";
+import { packReport } from "#core/rpc";
 import type { Store } from "#core/store";
+import type { RolloutWorld } from "#test/models";
 import { RegionsWorld } from "#test/rollouts";
 
 const regions = ["eu", "us", "ap"];
@@ -14,6 +16,17 @@ function garbageOf(store: Store): Garbage {
   }
 }
 
+/** The simulated nodes do not report that stopped tasks have ended, but garbage collection waits for that. */
+function reportEnds(world: RolloutWorld): void {
+  const { allocations, nodes: table } = world.store;
+  const blank = { clientDescription: "", taskStates: null, deploymentStatus: null, networkStatus: null };
+  const nodes = allocations.ofJob("default", "web").map((slot) => ({
+    nodeId: table.idAt(allocations.columns.node.get(slot)),
+    reports: [packReport({ ...blank, id: allocations.idAt(slot), clientStatus: "complete" })],
+  }));
+  world.apply({ name: "nodeReports", payload: { nodes, evaluations: [] } });
+}
+
 test.each(["before", "after"])(
   "a stopped job that is resubmitted and awaits its turn survives a garbage collection that began %s the resubmission",
   async (moment) => {
@@ -23,6 +36,7 @@ test.each(["before", "after"])(
     await world.pass(40);
     world.stop("eu", "stop");
     await world.pass(5);
+    reportEnds(us.world);
     const earlier = garbageOf(us.store);
     expect(earlier.jobs).toHaveLength(1);
     world.run("eu", { regions, text: "two", update: {} });
