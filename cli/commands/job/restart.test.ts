@@ -28,3 +28,31 @@ test("a crash since the start of the command is not taken for the restart that i
   expect(await command.run(context as unknown as Context)).toBe(0);
   expect(restartsByRead).toEqual([]);
 });
+
+test("-reschedule does not wait for a replacement of work that has finished since the command began", async () => {
+  const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
+  const finished = empty(Allocation, { id: "a", desiredStatus: "run", clientStatus: "complete" });
+  const written: string[] = [];
+  const write = (text: string): void => void written.push(text);
+  const context = {
+    args: ["web"],
+    flags: {
+      bool: (name: string) => name === "yes" || name === "reschedule",
+      has: () => false,
+      text: () => undefined,
+      list: () => [],
+    },
+    io: { out: write, err: write },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(),
+    api: {
+      list: (endpoint: string) =>
+        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
+      call: () => Promise.resolve(ok({})),
+      read: () => Promise.resolve(ok(finished)),
+    },
+  };
+  expect(await command.run(context as unknown as Context)).toBe(0);
+  expect(written.join("")).toContain('Allocation "a" has finished its work, and is not replaced');
+});

@@ -162,8 +162,12 @@ class Restart {
     const query = { no_shutdown_delay: flags.bool("no-shutdown-delay") };
     const asked = await api.call("allocation.stop", { params: { id }, query });
     if (!asked.ok) return this.#failed(id, asked.failure.message);
-    const old = await this.#await(id, ({ nextAllocation }) => nextAllocation !== "");
-    return old.ok ? this.#await(old.value.nextAllocation, ({ clientStatus }) => clientStatus !== "pending") : old;
+    const old = await this.#await(id, (alloc) => alloc.nextAllocation !== "" || hasFinished(alloc));
+    if (!old.ok) return old;
+    const { nextAllocation } = old.value;
+    if (nextAllocation !== "") return this.#await(nextAllocation, ({ clientStatus }) => clientStatus !== "pending");
+    this.#say(`Allocation ${JSON.stringify(this.#show(id))} has finished its work, and is not replaced`);
+    return old;
   }
 
   async #await(id: string, isDone: (alloc: Allocation) => boolean): Promise<Result<Allocation>> {
@@ -206,6 +210,11 @@ class Restart {
   #say(text: string): void {
     this.#context.io.out(`==> ${timestamp(this.#context.nowMs())}: ${text}\n`);
   }
+}
+
+/** Whether an allocation has completed before the request to stop it took effect. */
+function hasFinished({ desiredStatus, clientStatus }: Allocation): boolean {
+  return desiredStatus === "run" && clientStatus === "complete";
 }
 
 /** Whether a task has been restarted, and is now running or has already exited. */
