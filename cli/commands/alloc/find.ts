@@ -1,4 +1,4 @@
-import { err, ok, product, type Result } from "#core/base";
+import { err, ok, product, type Result, shortId } from "#core/base";
 import { Allocation, AllocListStub, type KeptAllocation } from "#core/model";
 import { findJob } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
@@ -88,6 +88,18 @@ export function existingTask(alloc: Allocation, named: string | undefined): Resu
   const declared = declaredTasks(alloc);
   if (named === undefined || declared.includes(named)) return taskOf(alloc, named);
   return err("not_found", `Could not find task named: ${named}, found:\n${declared.join("\n")}`);
+}
+
+/**
+ * Fails if no task of the allocation runs. The API accepts a restart or a signal for all tasks even then, as Nomad's
+ * does, and nothing happens.
+ */
+export function requireRunningTask({ program }: Context, { id, taskStates }: Allocation): Result<void> {
+  const isRunning = Object.values(taskStates ?? {}).some(({ state }) => state === "running");
+  if (isRunning || program === product.compatibleName) return ok(undefined);
+  return err("invalid", "no task of the allocation is running", {
+    hint: `\`drover alloc status ${shortId(id)}\` shows why, and \`drover alloc stop\` replaces an allocation that waits`,
+  });
 }
 
 function declaredTasks({ job, taskGroup, taskStates }: Allocation): string[] {

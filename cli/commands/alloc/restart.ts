@@ -1,6 +1,6 @@
 import { ok } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { chooseAllocation, existingTask } from "./find.ts";
+import { chooseAllocation, existingTask, requireRunningTask } from "./find.ts";
 
 export const command: Command = {
   path: ["alloc", "restart"],
@@ -29,7 +29,10 @@ async function run(context: Context): Promise<number> {
   if (!alloc.ok) return fail(context, "", alloc.failure);
   const task = named === undefined ? ok("") : existingTask(alloc.value, named);
   if (!task.ok) return fail(context, "", task.failure);
-  const { id, namespace } = alloc.value;
+  const { id, namespace, taskStates } = alloc.value;
+  const rerunsTasks = flags.bool("all-tasks") && Object.values(taskStates ?? {}).some(({ state }) => state === "dead");
+  const running = requireRunningTask(context, alloc.value);
+  if (!running.ok && !rerunsTasks) return fail(context, "Failed to restart allocation: ", running.failure);
   const body = JSON.stringify({ TaskName: task.value, AllTasks: flags.bool("all-tasks") });
   const restarted = await api.call("allocation.restart", { params: { id }, query: { namespace }, body });
   if (restarted.ok) return 0;

@@ -1,7 +1,7 @@
 import { constants } from "node:os";
 import { ok, product } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { chooseAllocation, existingTask } from "./find.ts";
+import { chooseAllocation, existingTask, requireRunningTask } from "./find.ts";
 
 export const command: Command = {
   path: ["alloc", "signal"],
@@ -30,6 +30,8 @@ async function run(context: Context): Promise<number> {
   if (!alloc.ok) return fail(context, "", alloc.failure);
   const task = named === undefined ? ok("") : existingTask(alloc.value, named);
   if (!task.ok) return fail(context, "", task.failure);
+  const running = requireRunningTask(context, alloc.value);
+  if (!running.ok) return fail(context, "Error signalling allocation: ", running.failure);
   const { id, namespace } = alloc.value;
   const body = JSON.stringify({ Task: task.value, Signal: signal });
   const sent = await api.call("allocation.signal", { params: { id }, query: { namespace }, body });

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { product } from "#core/base";
-import { AgentProcess, checkout, drover, until } from "#test/support";
+import { AgentProcess, checkout, drover, scriptJob, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-commands-"));
 let agent: AgentProcess;
@@ -211,6 +211,19 @@ test("the status of a node shows the version of the job that each allocation run
   const [node] = await agent.call<{ ID: string }[]>("/v1/nodes");
   const { out } = await cli(agent.address, "node", "status", node?.ID ?? "");
   expect(out).toMatch(/work +1 +run +running/);
+});
+
+test("alloc restart and alloc signal fail if no task of the allocation runs", async () => {
+  const group = { RestartPolicy: { Attempts: 1, Interval: 3600e9, Delay: 600e9, Mode: "fail" } };
+  await agent.call("/v1/jobs", scriptJob("between-attempts", "exit 3", { group }));
+  const { ID } = await until("the task waits for its restart", async () => {
+    const allocations = await agent.call<{ ID: string }[]>("/v1/job/between-attempts/allocations");
+    return JSON.stringify(allocations).includes('"Restarts":1') && allocations[0];
+  });
+  for (const words of [["restart"], ["restart", "-all-tasks"], ["signal"]]) {
+    const { code, out } = await cli(agent.address, "alloc", ...words, ID);
+    expect([code, out]).toEqual([1, expect.stringContaining("no task of the allocation is running")]);
+  }
 });
 
 test("job allocs lists the allocations of a job", async () => {
