@@ -56,3 +56,27 @@ test("-reschedule does not wait for a replacement of work that has finished sinc
   expect(await command.run(context as unknown as Context)).toBe(0);
   expect(written.join("")).toContain('Allocation "a" has finished its work, and is not replaced');
 });
+
+test("the command does not wait for the tasks of an allocation that was stopped during its restart", async () => {
+  const allocationIn = (clientStatus: "running" | "complete", state: "running" | "dead") =>
+    empty(Allocation, { id: "a", clientStatus, taskStates: { main: empty(TaskState, { state }) } });
+  const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
+  const reads = [allocationIn("running", "running")];
+  const errors: string[] = [];
+  const context = {
+    args: ["web"],
+    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
+    io: { out: () => undefined, err: (text: string) => errors.push(text) },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(),
+    api: {
+      list: (endpoint: string) =>
+        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
+      call: () => Promise.resolve(ok({})),
+      read: () => Promise.resolve(ok(reads.shift() ?? allocationIn("complete", "dead"))),
+    },
+  };
+  expect(await command.run(context as unknown as Context)).toBe(1);
+  expect(errors).toEqual([expect.stringContaining("it has ended before its tasks ran again")]);
+});

@@ -153,7 +153,9 @@ class Restart {
       if (!asked.ok) return this.#failed(id, task + asked.failure.message);
     }
     const before = new Map(names.map((name) => [name, taskStates?.[name]?.restarts ?? 0]));
-    return this.#await(id, (alloc) => [...before].every(([task, restarts]) => isBack(alloc, task, restarts)));
+    const areBack = (alloc: Allocation): boolean => [...before].every(([task, count]) => isBack(alloc, task, count));
+    const last = await this.#await(id, (alloc) => areBack(alloc) || alloc.clientStatus === "complete");
+    return last.ok && !areBack(last.value) ? this.#failed(id, "it has ended before its tasks ran again") : last;
   }
 
   async #replace(id: string): Promise<Result<Allocation>> {
