@@ -18,6 +18,7 @@ class Wire extends Duplex {
   readonly memory: MemoryPort = { take: () => true, release: () => undefined };
   /** Whether the node reads what it is sent. */
   isReading = true;
+  refusal: string | undefined;
 
   constructor() {
     super({ objectMode: true });
@@ -33,7 +34,8 @@ class Wire extends Duplex {
     if (this.isReading) done();
   }
 
-  refuse(): void {
+  refuse(reason: string): void {
+    this.refusal = reason;
     this.end();
   }
 
@@ -96,6 +98,18 @@ test("allocations that a node does not read cannot fill the server's memory", as
   for (let index = 1; index <= 100; index++)
     push?.({ index, isFull: true, regionId: "", changed: [{ job, allocation }], removed: [] });
   expect(wire.writableLength).toBeLessThan(40);
+});
+
+test("an agent whose stream is replaced is told that another agent has its node ID", async () => {
+  const nodes: Partial<NodesPort> = { watch: async () => ok({ [Symbol.dispose]: () => undefined }) };
+  const streams = new NodeStreams({ nodes, region: "global", timers: new ManualTime(), random: new Prng(1) } as never);
+  const wires = [new Wire(), new Wire()];
+  for (const wire of wires) {
+    streams.accept(wire as unknown as ByteStream);
+    wire.call(1, { watch: credentials });
+    await expect.poll(() => wire.answers.length).toBe(1);
+  }
+  expect(wires.map(({ refusal }) => refusal)).toEqual([expect.stringContaining("same node ID"), undefined]);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import { err, ok, type Random, type Result, type Timers } from "#core/base";
+import { err, type Random, type Result, type Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import { answerBundles } from "./bundled-heartbeats.ts";
 import type { ByteStream } from "./byte-stream.ts";
@@ -8,6 +8,10 @@ import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
 /** With this many nodes, a server answers heartbeats in groups, because warm processor caches make each much cheaper. */
 const GROUPED_NODES_MIN = 500;
 const GROUP_MS = 100;
+const REPLACED = err(
+  "conflict",
+  "another agent has connected with the same node ID, so both run the tasks of this node; if a data directory was copied, stop the agent of the copy, remove node.json from its state directory, and start it again",
+);
 
 export interface NodeStreamsOptions extends NodeStreamOptions {
   readonly timers: Timers;
@@ -66,13 +70,13 @@ export class NodeStreams {
   }
 
   /**
-   * Registers the stream of an authenticated node. It replaces the node's older stream, whose connection must have
-   * broken unnoticed.
+   * Registers the stream of an authenticated node. It replaces the node's older stream, whose connection has usually
+   * broken unnoticed. If an agent still listens on it, two agents have the same identity.
    */
   #proven(nodeId: string, stream: NodeStream): Disposable {
     const older = this.#byNode.get(nodeId);
     this.#byNode.set(nodeId, stream);
-    if (older !== stream) older?.end(ok(undefined));
+    if (older !== stream) older?.end(REPLACED);
     return {
       [Symbol.dispose]: () => {
         if (this.#byNode.get(nodeId) === stream) this.#byNode.delete(nodeId);
