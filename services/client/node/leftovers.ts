@@ -94,12 +94,12 @@ async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<
     return found;
   }
   markInterrupted(options, new Set(found.value.map(({ runId }) => runId)));
-  const left = await endRuns(link, timers, ruleOf);
+  const ended = await endRuns(link, timers, ruleOf);
   const supervisor = link.end();
   if (supervisor)
     for (let waitedMs = 0; isSame(supervisor) && waitedMs < KILL_MS; waitedMs += END_STEP_MS)
       await sleep(timers, END_STEP_MS);
-  return left === 0 ? ok(found.value.length) : err("timeout", `${left} tasks are still running`);
+  return ended.ok ? ok(found.value.length) : ended;
 }
 
 function markInterrupted({ stateDirectory, timers, logger }: StopOptions, runIds: ReadonlySet<string>): void {
@@ -138,13 +138,18 @@ async function liveRuns(link: SupervisorLink): Promise<Result<readonly RunStatus
   return listed.ok ? ok(listed.value.filter((run) => !run.exit)) : listed;
 }
 
-/** Stops all runs according to their kill rules, and waits until they exit. Returns the number of runs that did not. */
-async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf): Promise<number> {
+/** Stops all runs according to their kill rules, and waits until they exit. */
+async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf): Promise<Result<void>> {
   const killed = new Set<string>();
   for (let waitedMs = 0; ; waitedMs += END_STEP_MS) {
     const live = await liveRuns(link);
-    if (!live.ok) return 0;
-    if (live.value.every(({ runId }) => waitedMs >= ruleOf(runId).timeoutMs + KILL_MS)) return live.value.length;
+    if (!live.ok)
+      return err("unavailable", `tasks may still be running: ${live.failure.message}`, {
+        hint: "run this command again",
+      });
+    if (live.value.length === 0) return ok(undefined);
+    if (live.value.every(({ runId }) => waitedMs >= ruleOf(runId).timeoutMs + KILL_MS))
+      return err("timeout", `${live.value.length} tasks are still running`);
     for (const { runId } of live.value) {
       const { signal = "SIGINT", timeoutMs } = ruleOf(runId);
       if (waitedMs === 0) await link.signal(runId, signalNumber(signal) ?? SIGINT);

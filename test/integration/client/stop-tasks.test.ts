@@ -100,3 +100,14 @@ test("batch work that exits with 0 at the signal of stop-tasks does not count as
   });
   expect(status).toBe("failed");
 });
+
+test("stop-tasks fails if the supervisor stops answering while a task still runs", async () => {
+  const supervisor = `$(cut -d ' ' -f 4 /proc/$PPID/stat)`;
+  const script = `trap "sleep 1; kill -STOP ${supervisor}" INT; echo $$ >${folder}/work; sleep 900 & wait; wait`;
+  await agent.call("/v1/jobs", scriptJob("work", script, { task: { KillTimeout: 30e9 } }));
+  const task = await taskOf("work");
+  await agent.stop();
+  const stopped = stopTasks("-data-dir", join(folder, "data"));
+  expect([stopped.status, stopped.output]).toEqual([1, expect.stringContaining("may still be running") as string]);
+  expect(isSame(task)).toBe(true);
+}, 60_000);
