@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import { err, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
-import { appendChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
+import { appendChecked, overwriteChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 import { ProgressSync } from "./progress-sync.ts";
 
@@ -87,6 +87,14 @@ export class AllocStore {
     const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
+  }
+
+  /** Stores progress for a caller that cannot wait for free space. On a full disk, the file is overwritten in place. */
+  replaceProgress(allocId: string, progress: AllocSnapshot): Result<void> {
+    const path = this.#path(allocId, PROGRESS_SUFFIX);
+    const written = writeChecked(path, VERSIONS.current, progress);
+    if (written.ok || overwriteChecked(path, VERSIONS.current, progress)) return ok(undefined);
+    return err("io", written.failure.message, { hint: "free space on that disk, and try again" });
   }
 
   /**

@@ -89,27 +89,31 @@ async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<
   const link = linkTo(options);
   if (!link.hasRuns) return ok(0);
   const found = await liveRuns(link);
-  if (!found.ok) {
+  const marked = found.ok ? markInterrupted(options, new Set(found.value.map(({ runId }) => runId))) : found;
+  if (!marked.ok) {
     link.close();
-    return found;
+    return marked;
   }
-  markInterrupted(options, new Set(found.value.map(({ runId }) => runId)));
   const ended = await endRuns(link, timers, ruleOf);
   const supervisor = link.end();
   if (supervisor)
     for (let waitedMs = 0; isSame(supervisor) && waitedMs < KILL_MS; waitedMs += END_STEP_MS)
       await sleep(timers, END_STEP_MS);
-  return ended.ok ? ok(found.value.length) : ended;
+  return ended.ok ? marked : ended;
 }
 
-function markInterrupted({ stateDirectory, timers, logger }: StopOptions, runIds: ReadonlySet<string>): void {
+/** Records that the exits of these runs count as failures, and returns their number. Signal them only if this succeeds. */
+function markInterrupted({ stateDirectory, timers, logger }: StopOptions, runIds: ReadonlySet<string>): Result<number> {
   const store = new AllocStore({ stateDirectory, timers, logger });
   const stored = store.readAll();
-  for (const alloc of stored.ok ? stored.value : []) {
-    const progress = withInterruptedRuns(alloc, runIds);
-    if (progress) store.writeProgress(alloc.allocation.id, progress);
-  }
   store.close();
+  if (!stored.ok) return stored;
+  for (const alloc of stored.value) {
+    const progress = withInterruptedRuns(alloc, runIds);
+    const written = progress && store.replaceProgress(alloc.allocation.id, progress);
+    if (written?.ok === false) return written;
+  }
+  return ok(runIds.size);
 }
 
 /**
@@ -121,11 +125,13 @@ function prepareAllocations({ stateDirectory, timers, logger }: StopOptions): Re
   if (!region.ok) return region;
   const store = new AllocStore({ stateDirectory, timers, logger });
   const stored = store.readAll();
-  if (!stored.ok) return stored;
-  for (const { allocation, progress } of stored.value)
-    if (progress && region.value.isForgotten(allocation.id))
-      store.writeProgress(allocation.id, { ...progress, isStopping: true });
   store.close();
+  if (!stored.ok) return stored;
+  for (const { allocation, progress } of stored.value) {
+    if (!progress || !region.value.isForgotten(allocation.id)) continue;
+    const written = store.replaceProgress(allocation.id, { ...progress, isStopping: true });
+    if (!written.ok) return written;
+  }
   return stored;
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { TaskGroup } from "#core/model";
-import type { ClientNode } from "#client/node";
+import { type ClientNode, stopTasks } from "#client/node";
 import type { ProcessIdentity } from "#client/process";
 import { supervisorPlaces } from "#client/supervisor";
 import {
@@ -14,6 +14,7 @@ import {
   eventually,
   jobOf,
   MemoryLogger,
+  realTimers,
   RememberingServers,
   shellTask,
   startClient,
@@ -88,6 +89,22 @@ test.runIf(isRoot)("a task that exited while the disk was full does not run agai
   await start();
   await reached("complete");
   expect(lines()).toEqual(["run"]);
+});
+
+test.runIf(isRoot)("work that stop-tasks interrupts on a full disk does not count as complete", async () => {
+  const script = `trap "exit 0" INT; echo run >>${folder}/runs; sleep 900 & wait`;
+  await start();
+  servers.place(allocationOf(ID, jobOf("once", "batch", [shellTask("main", script)])));
+  await eventually("the task runs", () => existsSync(join(folder, "runs")));
+  await reached("running");
+  await crash();
+  fill(0);
+  const stopped = await stopTasks({ stateDirectory: join(disk, "state"), timers: realTimers, logger }, 30_000);
+  expect(stopped).toEqual({ ok: true, value: 1 });
+  free();
+  await start();
+  await eventually("the end is reported", () => servers.updates.get(ID)?.clientStatus !== "running");
+  expect(servers.updates.get(ID)?.clientStatus).toBe("failed");
 });
 
 test.runIf(isRoot)("an allocation that cannot be stored does not start before there is room", async () => {

@@ -45,7 +45,7 @@ export async function endLeftovers(
   stateDirectory: string,
   how: KillRuleOf | "remove",
   timers: Timers,
-  found?: (runIds: ReadonlySet<string>) => void,
+  found?: (runIds: ReadonlySet<string>) => Result<unknown>,
 ): Promise<Result<number>> {
   for (const runId of await Staging.runIds(stateDirectory)) await new Staging(stateDirectory, runId).clear();
   const records = new Records(stateDirectory);
@@ -59,7 +59,8 @@ export async function endLeftovers(
   const tasks = listed.value.filter(
     ({ State, Labels }) => State === "running" && !networks.has(Labels[HOLDER_LABEL] ?? ""),
   );
-  found?.(new Set(tasks.map(({ Labels }) => Labels[HOLDER_LABEL] ?? "")));
+  const noted = found?.(new Set(tasks.map(({ Labels }) => Labels[HOLDER_LABEL] ?? "")));
+  if (noted?.ok === false) return noted;
   const results = await Promise.all(
     how === "remove"
       ? listed.value.map(({ Id }) => daemon.remove(Id))

@@ -75,7 +75,7 @@ export async function endContainers(
   driversDirectory: string,
   how: KillRuleOf | "remove",
   timers: Timers,
-  found?: (runIds: ReadonlySet<string>) => void,
+  found?: (runIds: ReadonlySet<string>) => Result<unknown>,
 ): Promise<Result<number>> {
   let count = 0;
   for (const folder of [docker, podman].map(({ name }) => join(driversDirectory, name))) {
