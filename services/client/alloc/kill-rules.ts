@@ -6,6 +6,8 @@ import { runIdOf } from "./task-runner.ts";
 /** The rule for a run whose allocation is not on disk. It matches the defaults of `kill_signal` and `kill_timeout`. */
 const DEFAULT_RULE: KillRule = { signal: undefined, timeoutMs: 5_000 };
 
+const SUPERVISED_DRIVERS = new Set(["raw_exec", "exec", "java", "qemu", "envoy"]);
+
 /** Finds the `kill_signal` and `kill_timeout` of the runs that an agent has left behind. */
 export function killRulesOf(stored: readonly StoredAlloc[], maxKillTimeoutMs: number): KillRuleOf {
   const rules = new Map<string, KillRule>();
@@ -33,4 +35,16 @@ export function withInterruptedRuns(
     .map(([name, task]) => [name, { ...task, isRestartAsked: true, isFailing: true }] as const);
   if (!progress || interrupted.length === 0) return undefined;
   return { ...progress, tasks: { ...progress.tasks, ...Object.fromEntries(interrupted) } };
+}
+
+/** Names the tasks that were running under the supervisor, but whose runs are not among its `runIds`. */
+export function tasksWithoutRun(stored: readonly StoredAlloc[], runIds: ReadonlySet<string>): string[] {
+  return stored.flatMap(({ allocation, progress }) => {
+    const group = allocation.job?.taskGroups?.find(({ name }) => name === allocation.taskGroup);
+    return (group?.tasks ?? []).flatMap(({ name, driver }) => {
+      const task = SUPERVISED_DRIVERS.has(driver) ? progress?.tasks[name] : undefined;
+      const isLost = task?.state.state === "running" && !runIds.has(runIdOf(allocation.id, name, task.run));
+      return isLost ? `${allocation.name}/${name}` : [];
+    });
+  });
 }

@@ -1,7 +1,7 @@
 /** Runs an allocation: passes events to the state machines of core/runner and carries out their decisions. */
 export type { AllocEnvironment, AllocReport, NodeObserver } from "./contract.ts";
 export { undoAbandoned } from "./hooks/abandoned.ts";
-export { killRulesOf, withInterruptedRuns } from "./kill-rules.ts";
+export { killRulesOf, tasksWithoutRun, withInterruptedRuns } from "./kill-rules.ts";
 export { AllocRunner } from "./runner.ts";
 export { AllocStore, inspectAllocations, type StoredAlloc } from "./store.ts";
 export { Ages } from "./ages.ts";

@@ -1,7 +1,14 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
-import { AllocStore, killRulesOf, type StoredAlloc, undoAbandoned, withInterruptedRuns } from "#client/alloc";
+import {
+  AllocStore,
+  killRulesOf,
+  type StoredAlloc,
+  tasksWithoutRun,
+  undoAbandoned,
+  withInterruptedRuns,
+} from "#client/alloc";
 import type { KillRuleOf } from "#client/driver/contract";
 import { endContainers } from "#client/driver/docker";
 import { isSame, signalNumber } from "#client/process";
@@ -81,7 +88,12 @@ export async function stopTasks(options: StopOptions, maxKillTimeoutMs: number):
   ]);
   if (!ofPlugins.ok) return ofPlugins;
   if (!processes.ok) return processes;
-  return containers.ok ? ok(ofPlugins.value + processes.value + containers.value) : containers;
+  if (!containers.ok) return containers;
+  const lost = tasksWithoutRun(stored.value, new Set(linkTo(options).runIds));
+  if (lost.length === 0) return ok(ofPlugins.value + processes.value + containers.value);
+  return err("not_found", `the supervisor has lost the files of tasks that may still be running: ${lost.join(", ")}`, {
+    hint: "start the agent, which ends them if it uses control groups; otherwise end their processes yourself",
+  });
 }
 
 async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<Result<number>> {

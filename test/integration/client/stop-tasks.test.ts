@@ -111,3 +111,20 @@ test("stop-tasks fails if the supervisor stops answering while a task still runs
   expect([stopped.status, stopped.output]).toEqual([1, expect.stringContaining("may still be running") as string]);
   expect(isSame(task)).toBe(true);
 }, 60_000);
+
+test("stop-tasks fails if the files of a running task's run are gone", async () => {
+  await agent.call("/v1/jobs", scriptJob("work", `echo $$ >${folder}/work; exec sleep 900`));
+  await until("the agent has recorded the start", async () => {
+    const allocations = await agent.call<{ ClientStatus: string }[]>("/v1/job/work/allocations");
+    return allocations[0]?.ClientStatus === "running";
+  });
+  const task = await taskOf("work");
+  await agent.stop();
+  rmSync(join(folder, "data/client/supervisor/runs"), { recursive: true });
+  const stopped = stopTasks("-data-dir", join(folder, "data"));
+  process.kill(task.pid, "SIGKILL");
+  expect([stopped.status, stopped.output]).toEqual([
+    1,
+    expect.stringContaining("running: work.work[0]/main") as string,
+  ]);
+});
