@@ -175,8 +175,10 @@ export class ByteStream extends Duplex {
 
 /**
  * Percent-encodes a status message, as gRPC requires. The round trip through a Buffer replaces lone surrogates, on
- * which `encodeURIComponent` would throw.
+ * which `encodeURI` would throw.
  */
 function headerText(message: string): string {
-  return encodeURIComponent(Buffer.from(message.slice(0, STATUS_LENGTH_MAX)).toString());
+  const text = Buffer.from(message.slice(0, STATUS_LENGTH_MAX)).toString();
+  // Clients do not decode punctuation such as commas. Other servers read the text as a query, where & and + are special.
+  return encodeURI(text).replaceAll(/[&+]/g, encodeURIComponent);
 }

@@ -1,5 +1,5 @@
 /** These tests use three agents: one server and two clients. Everything between them goes over the node stream. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -228,6 +228,16 @@ test("a client from another region gets a clear error and does not become a node
   ]);
   expect((await nodes()).map((node) => node.Name)).not.toContain("alien");
   await agent.stop();
+});
+
+test("an agent logs that a copy of its data directory is in use", async () => {
+  const original = await startClient("original");
+  const identity = (name: string): string => join(folder, name, "client/node.json");
+  cpSync(identity("original"), identity("copy"));
+  cpSync(join(folder, "original/version"), join(folder, "copy/version"));
+  clients.push(original, await startClient("copy"));
+  const told = await until("it is told", () => /another agent has connected.*/.exec(original.output)?.[0]);
+  expect(told).toContain("same node ID, so both run the tasks of this node; if a data directory was copied");
 });
 
 test("a client that knows no server does not start", async () => {
