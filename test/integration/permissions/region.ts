@@ -139,8 +139,10 @@ export class Region {
     return this.put("/v1/acl/token", { Type: "client", Policies, ...more });
   }
 
+  /** Returns an introduction token. On a busy machine, the matrix takes longer than the default of five minutes. */
   async introduction(NodePool = "default"): Promise<string> {
-    return (await this.put<{ JWT: string }>("/v1/acl/identity/client-introduction-token", { NodePool })).JWT;
+    const request = { NodePool, TTL: "30m" };
+    return (await this.put<{ JWT: string }>("/v1/acl/identity/client-introduction-token", request)).JWT;
   }
 
   async addNode(node = newNode("spare")): Promise<Node> {
