@@ -8,7 +8,6 @@ import {
   isDeploymentOf,
   isEvaluationOver,
   isParent,
-  isSilent,
   type Job,
   type Node,
 } from "#core/model";
@@ -17,6 +16,7 @@ import {
   hasFinishedBeforeStop,
   isBroken,
   isDiskAwaited,
+  isNodeLost,
   mayStillRun,
   rowKey,
   type Store,
@@ -163,9 +163,7 @@ function mayRunAgain({ namespaces }: Store, job: Job): boolean {
  */
 function isEndAwaited(store: Store, slot: number, nowMs: number): boolean {
   if (mayStillRun(store, slot, nowMs)) return true;
-  const { allocations, nodes } = store;
-  if (allocations.clientAt(slot) !== "running") return false;
-  return !isSilent(nodes.at(allocations.columns.node.get(slot))?.status ?? "down");
+  return store.allocations.clientAt(slot) === "running" && !isNodeLost(store, slot);
 }
 
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {

@@ -1,7 +1,7 @@
-import { isMigrating, type Store } from "#core/store";
+import { isMigrating, isNodeLost, type Store } from "#core/store";
 import { isReplacedWhileAbsent, isWindingDown, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
-import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
+import { reasons, type Stop, stopOf } from "./stops.ts";
 
 /** Says which allocations of a job cannot keep running where they are. */
 export class Departures {

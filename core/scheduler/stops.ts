@@ -1,5 +1,5 @@
-import { type ClientStatus, isSilent } from "#core/model";
-import { isStopping, type Store } from "#core/store";
+import type { ClientStatus } from "#core/model";
+import { isNodeLost, isStopping, type Store } from "#core/store";
 
 export interface Stop {
   readonly slot: number;
@@ -43,10 +43,4 @@ export function unconfirmedStops(store: Store, slots: readonly number[]): Stop[]
       ...stopOf(store, slot, store.controlAt(slot).desiredDescription),
       isEvicted: store.allocations.desiredAt(slot) === "evict",
     }));
-}
-
-/** Whether the node of an allocation cannot report anything about it. */
-export function isNodeLost({ allocations, nodes }: Store, slot: number): boolean {
-  const node = nodes.at(allocations.columns.node.get(slot));
-  return node === undefined || isSilent(node.status);
 }

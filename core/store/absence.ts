@@ -81,6 +81,12 @@ function silentSinceMs({ allocations, nodes }: Store, slot: number): number | un
   return node && isSilent(node.status) ? (node.statusUpdatedAt + 1) * 1000 : undefined;
 }
 
+/** Whether the node of an allocation cannot report anything about it. */
+export function isNodeLost({ allocations, nodes }: Store, slot: number): boolean {
+  const node = nodes.at(allocations.columns.node.get(slot));
+  return node === undefined || isSilent(node.status);
+}
+
 /** Whether an allocation was told to stop, and its node has not reported its end yet. */
 export function isStopping({ allocations }: Store, slot: number): boolean {
   return allocations.desiredAt(slot) !== "run" && !hasEnded(allocations.clientAt(slot));

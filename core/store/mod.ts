@@ -3,7 +3,15 @@
  * numbers, with sums and counts that every write updates. Everything else is stored as immutable rows. Only `core/fsm`
  * may write.
  */
-export { absenceEndMs, absenceRules, isExclusive, isStillFailing, isStopping, mayStillRun } from "./absence.ts";
+export {
+  absenceEndMs,
+  absenceRules,
+  isExclusive,
+  isNodeLost,
+  isStillFailing,
+  isStopping,
+  mayStillRun,
+} from "./absence.ts";
 export { type SharedMetric } from "./allocation-table.ts";
 export { BASE_BYTES_MAX, RECORD_BYTES_MAX } from "./byte-store.ts";
 export { type ChangeSet, type TableName } from "./change.ts";

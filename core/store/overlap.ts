@@ -1,5 +1,5 @@
-import { isSilent, type Job } from "#core/model";
-import { isStillFailing, isStopping } from "./absence.ts";
+import type { Job } from "#core/model";
+import { isNodeLost, isStillFailing, isStopping } from "./absence.ts";
 import { rowKey } from "./row-table.ts";
 import type { Store } from "./store.ts";
 
@@ -15,11 +15,8 @@ export function wouldOverlap(store: Store, { namespace, id, periodic }: Job): bo
  */
 export function isLaunchEnding(store: Store, job: Job): boolean {
   if (job.periodic?.prohibitOverlap !== true || wouldOverlap(store, job)) return false;
-  const { allocations, nodes } = store;
   const [latest] = store.jobs.values(rowKey(job.namespace, `${job.id}/periodic-`), { isReversed: true });
-  const isReachable = (slot: number): boolean =>
-    !isSilent(nodes.at(allocations.columns.node.get(slot))?.status ?? "down");
-  return (latest ? allocations.ofJob(job.namespace, latest.id) : []).some(
-    (slot) => isReachable(slot) && (isStopping(store, slot) || isStillFailing(store, slot)),
+  return (latest ? store.allocations.ofJob(job.namespace, latest.id) : []).some(
+    (slot) => !isNodeLost(store, slot) && (isStopping(store, slot) || isStillFailing(store, slot)),
   );
 }
