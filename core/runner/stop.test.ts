@@ -54,3 +54,14 @@ test.each(["group", "task"] as const)("work that outlives its agent in the delay
 test.each(["group", "task"] as const)("work that `agent stop-tasks` ends in the delay of its %s is not done", (of) => {
   expect(isFinishedAfterExit(resumedInDelay(of, { isRestartAsked: true, isFailing: true }))).toBe(false);
 });
+
+test("work that is stopped while it starts, and that ends before its start is reported, is done", () => {
+  const rules = { shutdownDelayNs: 0, maxRunDurationNs: 0 };
+  const before = new AllocMachine([main], rules, new Prng(1), 1);
+  before.begin(1);
+  before.step("main", { kind: "prepared" }, 1);
+  const machine = new AllocMachine([main], rules, new Prng(1), 2, before.snapshot());
+  machine.resume(2);
+  machine.stop(false, 2);
+  expect(isFinishedAfterExit(machine)).toBe(true);
+});

@@ -249,7 +249,7 @@ export class TaskMachine {
       case "prepare-failed":
         return this.#prepareFailed(input.event, input.recoverable, nowMs);
       case "started":
-        return input.run === this.#run ? this.#started(nowMs) : undefined;
+        return input.run === this.#run && this.#phase === "starting" ? this.#started(nowMs) : undefined;
       case "start-failed":
         return input.run === this.#run ? this.#startFailed(input.message, input.recoverable, nowMs) : undefined;
       case "never-started":
@@ -330,13 +330,13 @@ export class TaskMachine {
     this.#kill(event, false, nowMs);
   }
 
-  #started(nowMs: number): void {
-    if (this.#phase !== "starting") return;
+  #started(nowMs: number, hasExited = false): void {
     this.#phase = "running";
     this.#isRewound = false;
     this.#state = { ...this.#state, state: "running", startedAtMs: nowMs };
     this.#emit(events.started(), nowMs);
-    if (this.#isEnding || isTaskPaused(this.#state)) this.#beginKill(nowMs);
+    // A kill would make a run that has already ended by itself count as interrupted.
+    if (!hasExited && (this.#isEnding || isTaskPaused(this.#state))) this.#beginKill(nowMs);
   }
 
   #startFailed(message: string, recoverable: boolean, nowMs: number): void {
@@ -348,7 +348,7 @@ export class TaskMachine {
   #exited(exit: Exit, nowMs: number): void {
     const wasSignaled = this.#phase === "killing" || this.#isRestartAsked;
     // The exit of a short task can be reported before its start.
-    if (this.#phase === "starting") this.#started(nowMs);
+    if (this.#phase === "starting") this.#started(nowMs, true);
     if (!this.hasProcess) return;
     this.#disarm("kill", "shutdown-delay");
     this.#do({ kind: "release", run: this.#run });

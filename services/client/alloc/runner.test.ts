@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { err, type Logger, ok, Prng, Secret } from "#core/base";
 import {
   Allocation,
@@ -19,6 +19,7 @@ import { Prober } from "#client/checks";
 import { NodeDevices } from "#client/device";
 import type { Driver, RunWatcher } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
+import { sleep } from "#client/waiting";
 import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
@@ -188,16 +189,16 @@ test("SIGKILL is repeated until it is delivered", async () => {
 });
 
 /** A driver whose task has exited, but which says so only later, as happens when the agent was suspended. */
-async function runWithLateExit(time: ManualTime, job: Job) {
+async function runWithLateExit(time: ManualTime, job: Job, started = Promise.resolve()) {
   const watchers: RunWatcher[] = [];
   const driver: Partial<Driver> = {
     name: "raw_exec",
     defaultKillSignal: "SIGINT",
-    start: (_, watcher) => Promise.resolve({ ok: true, pid: watchers.push(watcher) }),
+    start: (_, watcher) => started.then(() => ({ ok: true, pid: watchers.push(watcher) })),
     recover: (_, watcher) => new Promise(() => watchers.push(watcher)),
     signal: () => Promise.resolve(err("not_found", "the run has ended")),
     release: () => Promise.resolve(),
-    exitTimeMs: () => 1,
+    exitTimeMs: vi.fn(() => 1),
   };
   // An allocation that begins at the time 0 would seem not to have begun.
   await time.pass(1_000);
@@ -242,6 +243,26 @@ test.each(["suspended", "restarted"])("a stop keeps the work that ended while th
   if (fault === "restarted") first.detach();
   const runner = fault === "restarted" ? runWith({ ...driver, exitTimeMs: () => undefined }, time, job) : first;
   runner.update({ ...runner.allocation, desiredStatus: "stop" });
+  await reportExit(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a stop keeps the work that ended in its task's shutdown delay while the agent was suspended", async () => {
+  const time = new ManualTime();
+  const job = jobWith("batch", {}, sampleTask({ shutdownDelayNs: 5e9 }));
+  const { runner, driver, reportExit } = await runWithLateExit(time, job);
+  vi.mocked(driver.exitTimeMs)?.mockReturnValueOnce(undefined);
+  runner.stop(false);
+  await time.pass(10_000);
+  await reportExit(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a stop keeps the work that started and ended while the agent was suspended", async () => {
+  const time = new ManualTime();
+  const { runner, reportExit } = await runWithLateExit(time, jobWith("batch", {}), sleep(time, 5_000));
+  runner.stop(false);
+  await time.pass(5_000);
   await reportExit(0);
   expect(runner.hasFinishedWork).toBe(true);
 });

@@ -195,7 +195,10 @@ export class TaskRunner implements TaskControl {
   }
 
   #arm(timer: TaskTimer, delayMs: number): void {
-    this.#host.timers.arm(`${this.name}/${timer}`, delayMs, () => this.#feed({ kind: "timer", timer }));
+    this.#host.timers.arm(`${this.name}/${timer}`, delayMs, () => {
+      // A kill would make a task that has ended during its delay count as interrupted. Its exit is reported next.
+      if (timer !== "shutdown-delay" || !this.hasUnreportedExit) this.#feed({ kind: "timer", timer });
+    });
   }
 
   /** Counts the kill timeout from the delivery of the kill signal, so that a slow driver does not use it up. */
@@ -270,6 +273,8 @@ export class TaskRunner implements TaskControl {
     this.#starting = new AbortController();
     const started = await this.#launch(run, this.#starting.signal);
     if (this.#machine.run === run) this.#starting = undefined;
+    // If a stop is waiting for a run that has already exited, only the exit is reported, so that nothing is killed.
+    if (started.ok && this.#machine.isEnding && this.driver.exitTimeMs?.(this.runId(run)) !== undefined) return;
     this.#feed(started.ok ? { kind: "started", run } : { kind: "start-failed", run, ...started.failure });
   }
 
