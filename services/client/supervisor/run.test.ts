@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -38,4 +38,17 @@ test.each([
   expect(run.signal(0).ok).toBe(false);
   run.check();
   await expect.poll(() => run.status.exit).toMatchObject({ code: -1, isReboot: false });
+});
+
+test.runIf(process.platform === "linux")("a shell that was started but not recorded keeps its run", () => {
+  const runs = mkdtempSync(join(tmpdir(), "drover-runs-"));
+  onTestFinished(() => rmSync(runs, { recursive: true }));
+  const shell = spawn("/bin/sh", ["-c", "read line", join(runs, "a")], { detached: true });
+  onTestFinished(() => void shell.kill());
+  const recover = (runId: string) => {
+    writeChecked(join(runs, `${runId}.json`), 1, { runId, boot: bootId(), shell: null, sentSignals: [] });
+    return Run.recover(runs, runId, { exited: () => undefined, outputLost: () => undefined }, undefined);
+  };
+  expect(orThrow(recover("a")).status.shell?.pid).toBe(shell.pid);
+  expect(recover("b")).toMatchObject({ failure: { code: "cancelled" } });
 });

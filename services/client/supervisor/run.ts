@@ -14,7 +14,7 @@ import { type Mover, Pipe } from "./pipe.ts";
 import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
 import type { OutputRules, RunAccess, RunExit, RunRequest, RunStatus } from "./protocol.ts";
 import { shellLine, type ShellTools } from "./shell-line.ts";
-import { forkShell } from "./shells.ts";
+import { findShell, forkShell } from "./shells.ts";
 import { systemError } from "./system-error.ts";
 
 const RECORD_VERSIONS = { current: 1, oldest: 1 };
@@ -131,7 +131,10 @@ export class Run {
     const run = new Run(places, read.value, watcher, mover);
     // After a reboot, the shell's file proves nothing, because a power failure may have emptied it.
     if (run.#record.boot !== bootId()) return ok(run);
-    if (readNumber(places.shell) === undefined && !(read.value.shell && isSame(read.value.shell))) {
+    // The last supervisor may have died before it could record a shell that has not written its own file yet.
+    const shell = read.value.shell ?? findShell(places.base) ?? null;
+    run.#record = { ...run.#record, shell };
+    if (readNumber(places.shell) === undefined && !(shell && isSame(shell))) {
       // The last supervisor died before it started the shell. The agent will request the run again.
       run.forget();
       return err("cancelled", `run ${runId} was never started`);

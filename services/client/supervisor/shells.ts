@@ -4,7 +4,8 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { constants } from "node:fs";
+import { constants, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { identify, type ProcessIdentity, processStat } from "#client/process";
 import { systemError } from "./system-error.ts";
 
 interface Shell {
@@ -36,6 +37,23 @@ export const forkShell: StartShell = async ({ args, cwd, env, ended }) => {
   child.once("exit", ended);
   return child.pid as number;
 };
+
+/** Searches /proc for the shell that was started for the run whose files begin with `base`. */
+export function findShell(base: string): ProcessIdentity | undefined {
+  const pids = existsSync("/proc/self/cmdline") ? readdirSync("/proc").map(Number).filter(Boolean) : [];
+  const found = pids.find((pid) => isShellOf(pid, base));
+  return found === undefined ? undefined : identify(found);
+}
+
+function isShellOf(pid: number, base: string): boolean {
+  try {
+    const isOwn = statSync(`/proc/${pid}`).uid === process.geteuid?.();
+    // A child that the shell has just forked has the same arguments, but does not lead the process group.
+    return isOwn && readFileSync(`/proc/${pid}/cmdline`).includes(`\0${base}\0`) && processStat(pid)?.group === pid;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Returns a starter that uses posix_spawn(3), or `forkShell` if the C library lacks a function, as glibc before 2.29
