@@ -1,4 +1,4 @@
-import type { Job, Task, TaskGroup, WorkloadIdentity } from "#core/model";
+import { isBatchJob, type Job, type Task, type TaskGroup, type WorkloadIdentity } from "#core/model";
 import { portWarnings } from "./port-warnings.ts";
 import { grouped, listed, type Problems, quoted, when } from "./problems.ts";
 
@@ -8,7 +8,7 @@ export function jobWarnings(job: Job): Problems {
   const promoting = groups.filter((group) => group.update?.autoPromote === true && !group.update.progressive);
   const withCanaries = groups.filter((group) => (group.update?.canary ?? 0) > 0 && !group.update?.progressive);
   return [
-    ...groups.flatMap((group) => titled(`Group ${quoted(group.name)} has warnings`, groupWarnings(group))),
+    ...groups.flatMap((group) => titled(`Group ${quoted(group.name)} has warnings`, groupWarnings(job, group))),
     ...when(
       [
         promoting.length > 0 && promoting.length < withCanaries.length,
@@ -28,7 +28,7 @@ function titled(title: string, warnings: Problems): Problems {
   return warnings.length === 0 ? [] : [`${title}: ${listed(warnings)}`];
 }
 
-function groupWarnings(group: TaskGroup): Problems {
+function groupWarnings(job: Job, group: TaskGroup): Problems {
   const { update, networks, services } = group;
   const parallel = update?.maxParallel ?? 0;
   return [
@@ -48,11 +48,11 @@ function groupWarnings(group: TaskGroup): Problems {
         `Service ${quoted(service.name)}: identities without an audience are insecure`,
       ]),
     ),
-    ...(group.tasks ?? []).flatMap((task) => titled(`Task ${quoted(task.name)} has warnings`, taskWarnings(task))),
+    ...(group.tasks ?? []).flatMap((task) => titled(`Task ${quoted(task.name)} has warnings`, taskWarnings(job, task))),
   ];
 }
 
-function taskWarnings(task: Task): Problems {
+function taskWarnings(job: Job, task: Task): Problems {
   const { resources, leader, lifecycle } = task;
   return [
     ...when(
@@ -67,6 +67,10 @@ function taskWarnings(task: Task): Problems {
       [
         leader && lifecycle?.hook === "prestart" && !lifecycle.sidecar,
         "the group stops when this prestart task ends, so the main tasks will never run. Remove leader, or set it on a main task.",
+      ],
+      [
+        leader && lifecycle?.hook === "poststart" && !lifecycle.sidecar && !isBatchJob(job),
+        "the group stops when this poststart task ends, so the main tasks will not keep running. Remove leader, or set it on a main task.",
       ],
     ),
     ...(task.identities ?? []).flatMap((identity) => grouped(identityWarnings(identity))),
