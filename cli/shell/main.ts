@@ -9,7 +9,7 @@ const EXIT_OUTPUT_CLOSED = 141;
 export async function runProcess(command: Command, argv: readonly string[], program: string): Promise<void> {
   const controller = new AbortController();
   if (!command.handlesSignals) endAtSecondInterrupt(controller);
-  process.stdout.on("error", command.handlesSignals ? () => undefined : leaveQuietly);
+  process.stdout.on("error", command.handlesSignals ? () => undefined : leaveAfterFailedWrite);
   const code = await runCommand(command, argv, {
     program,
     env: process.env,
@@ -47,6 +47,10 @@ function writeAll(descriptor: number, text: string | Uint8Array, onFailure: (err
       if (code !== "EAGAIN") return onFailure(error as Error);
     }
   }
+}
+
+function leaveAfterFailedWrite(error: NodeJS.ErrnoException): never {
+  return error.code === "EPIPE" ? leaveQuietly() : leaveWithReason(error);
 }
 
 /** Ends a command whose output nobody reads any more. Its work may be unfinished, so it must not report success. */

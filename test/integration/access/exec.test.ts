@@ -1,13 +1,14 @@
+import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { identify } from "#client/process";
-import { AgentProcess, drover, scriptJob, SplitRegion, until } from "#test/support";
+import { AgentProcess, checkout, drover, scriptJob, SplitRegion, until } from "#test/support";
 import { allocationsOf, RunningCommand } from "./terminal.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-exec-"));
@@ -57,6 +58,12 @@ async function restartClient(settings: string): Promise<void> {
     folder,
   );
 }
+
+test.runIf(existsSync("/dev/full"))("a command whose output is on a full disk fails and names the reason", () => {
+  const command = [process.execPath, join(checkout, "bin/drover"), "exec", `-address=${client.address}`, allocId, "id"];
+  const { status, stderr } = spawnSync("sh", ["-c", '"$@" >/dev/full', "sh", ...command]);
+  expect([status, String(stderr)]).toEqual([1, expect.stringMatching(/^Cannot write the output: ENOSPC/)]);
+});
 
 describe.concurrent("through a client-only agent", { timeout: 90_000 }, () => {
   test("a shell on a terminal is resized with it, gets Ctrl-C, and returns its exit code", async () => {
