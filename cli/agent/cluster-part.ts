@@ -11,7 +11,7 @@ import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
-import { renewIfLogIsGone } from "./raft-recovery.ts";
+import { checkLoneLog, renewIfLogIsGone } from "./raft-recovery.ts";
 
 /** Consensus, and its connections to the other servers. */
 export interface ClusterPart extends ConsensusPart {
@@ -96,7 +96,7 @@ function openStored(
       return err("invalid", `access control is on, but ${danger}`, { field: "server.encrypt", hint });
     machine.logger.log("warn", danger, { hint });
   }
-  const identity = isShared ? renewIfLogIsGone(directory, known, machine) : ok(known);
+  const identity = isShared ? renewIfLogIsGone(directory, known, machine) : checkLoneLog(directory, known, machine);
   if (!identity.ok) return identity;
   return ok({ identity: identity.value, file: file.value, gossipKeys: gossipKeys.value, acceptsPeers });
 }

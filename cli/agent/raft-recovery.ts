@@ -19,7 +19,7 @@ export function renewIfLogIsGone(
   { clock, random, logger }: Machine,
 ): Result<ServerIdentity> {
   try {
-    if (readdirSync(directory.raft).some((file) => /^\d+\.wal$|\.slots$/.test(file))) return ok(identity);
+    if (hasLog(directory)) return ok(identity);
     logger.log("warn", "the Raft log is gone, so this server joins its region again with a new id");
     renameSync(directory.snapshots, `${directory.snapshots}-replaced-${Math.floor(clock.nowMs())}`);
     rmSync(join(directory.root, "server", "identity.json"));
@@ -27,6 +27,39 @@ export function renewIfLogIsGone(
   } catch (error) {
     return err("io", `data directory ${directory.root}: ${failureOf(error).message}`);
   }
+}
+
+/**
+ * Keeps the only server of a region from starting empty after it has lost its log. An earlier start may also have failed
+ * before it created the log, so only a wrapping key proves that there was a state. If there is a snapshot, the recovery
+ * of the log reports the loss.
+ */
+export function checkLoneLog(
+  directory: DataDirectory,
+  identity: ServerIdentity,
+  { logger }: Machine,
+): Result<ServerIdentity> {
+  const { root, raft, snapshots, keystore } = directory;
+  try {
+    if (identity.incarnation === 1 || hasLog(directory) || hasFiles(snapshots)) return ok(identity);
+    const message = `this server has been started before, but ${raft} contains no Raft log`;
+    if (hasFiles(keystore))
+      return err("corrupt", `${message}, so the state of its region is missing`, {
+        hint: `put that folder back, or restore a backup; to start with an empty region, move ${join(root, "server")} away`,
+      });
+    logger.log("warn", `${message}, so it starts with an empty state`);
+    return ok(identity);
+  } catch (error) {
+    return err("io", `data directory ${root}: ${failureOf(error).message}`);
+  }
+}
+
+function hasLog({ raft }: DataDirectory): boolean {
+  return readdirSync(raft).some((file) => /^\d+\.wal$|\.slots$/.test(file));
+}
+
+function hasFiles(folder: string): boolean {
+  return existsSync(folder) && readdirSync(folder).length > 0;
 }
 
 export function replacementHint({ raft }: DataDirectory): string {

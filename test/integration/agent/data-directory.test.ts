@@ -68,3 +68,10 @@ describe("the only server of a region does not start with a log that lost entrie
     expect(await continueWithout(data)).toEqual(jobNames(8));
   });
 });
+
+test("the only server of a region does not start empty after its log is gone, however often it is started", async () => {
+  const data = copyOfData("gone");
+  rmSync(join(folder, data, "server/raft"), { recursive: true });
+  const refusal = { code: 1, out: expect.stringMatching(/raft contains no Raft log.*restore a backup/s) };
+  expect([await server.startInVain(data), await server.startInVain(data)]).toEqual([refusal, refusal]);
+});
