@@ -11,6 +11,7 @@ import {
   clientConfig,
   eventually,
   jobOf,
+  MemoryLogger,
   RememberingServers,
   shellTask,
   startClient,
@@ -102,4 +103,15 @@ test("messages from servers that no longer answer do not extend stop_on_client_a
     servers.place({ ...allocation, clientStatus: "unknown" });
     return client.allocations.get(allocation.id)?.isStopping;
   });
+});
+
+test("an agent with another alloc_dir keeps a running task, and says why it cannot reach its files", async () => {
+  const allocation = await run(jobOf("moved", "service", [slow]));
+  await eventually("it is running", () => servers.updates.get(allocation.id)?.clientStatus === "running");
+  await client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+  const [logger, allocDirectory] = [new MemoryLogger(), `${config.allocDirectory}-new`];
+  client = await startClient({ config: { ...config, allocDirectory }, link: servers, logger });
+  const warning = `has no folder at ${join(allocDirectory, allocation.id, "main")}`;
+  await eventually("it warns", () => logger.lines.some((line) => line.includes(warning)));
+  expect(client.allocations.get(allocation.id)?.liveTasks()).toHaveLength(1);
 });
