@@ -47,6 +47,10 @@ const ROWS_PER_STEP = 500;
 const NODE_EVALUATIONS_MAX = 10;
 /** `NODE_EVALUATIONS_MAX` does not apply to evaluations younger than this, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
+/** A node that is down has this long to report its lost sysbatch work, even if the collection is forced. */
+const RESULT_WAIT_MS = 24 * 3_600_000;
+/** The maximum number of evaluations that a sysbatch job keeps only as the record of its work on removed nodes. */
+const DEPARTED_EVALUATIONS_MAX = 1_000;
 const nodeTriggers = new Set<EvaluationTrigger>([
   "node-update",
   "queued-allocs",
@@ -79,13 +83,15 @@ export function* findGarbage(
   // This is an array, because a set of a million ids would block the server each time it is resized.
   const allocationIds: string[] = [];
   const surplusAfter = surplusFinder(store, nowMs);
+  const departedSurplusAfter = newestKeeper(DEPARTED_EVALUATIONS_MAX);
   let slots: readonly number[] = [];
   for (const evaluation of store.evaluations.clone().values()) {
     if (isStepOver(1 + slots.length)) yield;
     slots = allocations.ofEvaluation(evaluation.id);
     const belongsToGone = gone.has(rowKey(evaluation.namespace, evaluation.jobId));
     const isOld = belongsToGone || isCollectableEvaluation(store, evaluation, slots, rules, nowMs);
-    const garbage = isOld ? evaluation : surplusAfter(evaluation, slots);
+    const isRecord = isOld && !belongsToGone && recordsWork(store, evaluation, slots);
+    const garbage = isRecord ? departedSurplusAfter(evaluation) : isOld ? evaluation : surplusAfter(evaluation, slots);
     if (!garbage) continue;
     evaluationIds.add(garbage.id);
     for (const slot of allocations.ofEvaluation(garbage.id)) allocationIds.push(allocations.idAt(slot));
@@ -115,16 +121,31 @@ function surplusFinder(
   store: Store,
   nowMs: number,
 ): (evaluation: Evaluation, slots: readonly number[]) => Evaluation | undefined {
-  const newest = new Map<string, Evaluation[]>();
+  const oldestAfter = newestKeeper(NODE_EVALUATIONS_MAX);
   return (evaluation, slots) => {
     if (!nodeTriggers.has(evaluation.triggeredBy) || !isEvaluationOver(evaluation)) return undefined;
     if (evaluation.modifyTimeMs > nowMs - FOLLOWED_MS || !slots.every((slot) => isSuperseded(store, slot)))
       return undefined;
-    const key = rowKey(evaluation.namespace, evaluation.jobId);
-    const kept = [...(newest.get(key) ?? []), evaluation].sort((one, other) => other.modifyIndex - one.modifyIndex);
-    newest.set(key, kept);
-    return kept.length > NODE_EVALUATIONS_MAX ? kept.pop() : undefined;
+    return oldestAfter(evaluation);
   };
+}
+
+/** Returns a function that keeps the newest `count` evaluations of each job, and returns the one that has to make room. */
+function newestKeeper(count: number): (evaluation: Evaluation) => Evaluation | undefined {
+  const newest = new Map<string, Evaluation[]>();
+  return (evaluation) => {
+    const key = rowKey(evaluation.namespace, evaluation.jobId);
+    const kept = newest.get(key) ?? [];
+    newest.set(key, kept);
+    kept.splice(kept.findLastIndex(({ modifyIndex }) => modifyIndex >= evaluation.modifyIndex) + 1, 0, evaluation);
+    return kept.length > count ? kept.pop() : undefined;
+  };
+}
+
+/** Whether an evaluation has placed sysbatch work that is finished. A removed node may return, and must not repeat it. */
+function recordsWork(store: Store, { namespace, jobId }: Evaluation, slots: readonly number[]): boolean {
+  const job = store.job(namespace, jobId);
+  return job?.type === "sysbatch" && !job.stop && slots.some(finishedWorkFinder(store, job));
 }
 
 /** Whether an allocation was stopped and no longer matters. A failed one still matters for diagnosis. */
@@ -158,12 +179,22 @@ function mayRunAgain({ namespaces }: Store, job: Job): boolean {
 }
 
 /**
- * Whether the tasks of a stopped allocation may not have ended yet. If it were removed, the drain of its node would seem
- * complete, and nothing would show what its replacement waits for.
+ * Whether the tasks of a stopped or lost allocation may not have ended yet. If it were removed, the drain of its node
+ * would seem complete, and nothing would show what its replacement waits for.
  */
 function isEndAwaited(store: Store, slot: number, nowMs: number): boolean {
-  if (mayStillRun(store, slot, nowMs)) return true;
+  if (mayStillRun(store, slot, nowMs) || isResultAwaited(store, slot, nowMs)) return true;
   return store.allocations.clientAt(slot) === "running" && !isNodeLost(store, slot);
+}
+
+/** Whether a node that is down may still finish lost sysbatch work. No other node can do that work in its place. */
+function isResultAwaited(store: Store, slot: number, nowMs: number): boolean {
+  const { allocations, nodes } = store;
+  const { type, namespace, id } = allocations.jobAt(slot);
+  if (type !== "sysbatch" || allocations.clientAt(slot) !== "lost") return false;
+  const node = nodes.at(allocations.columns.node.get(slot));
+  const isWanted = store.job(namespace, id)?.stop === false;
+  return isWanted && node?.status === "down" && node.statusUpdatedAt * 1000 > nowMs - RESULT_WAIT_MS;
 }
 
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {
@@ -186,7 +217,7 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
  * Whether a finished evaluation and its allocations may be removed. The evaluations of a batch job that is not dead are
  * kept, because their allocations record the work that is already done. A dead job can still be evaluated, so its
  * completed allocations are kept as long as the job exists. The exception is a sysbatch allocation whose node has been
- * removed.
+ * removed, to which `DEPARTED_EVALUATIONS_MAX` applies.
  *
  * Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack allocations, and
  * would get new ones although its `reschedule` block allows no further attempt. An allocation whose ephemeral disk has

@@ -80,14 +80,48 @@ test("a finished sysbatch job is collected despite a recent node-update evaluati
   expect([book.store.jobs.size, book.store.evaluations.size, book.slots()]).toEqual([0, 0, []]);
 });
 
-test("a node that is down and its allocations are collected, even if their sysbatch job is kept", async () => {
+test("a node that is down is collected, and does not repeat its sysbatch work when it returns", async () => {
   const book = finished("sysbatch");
   tag(book);
   book.store.putNode(sampleNode(1, { status: "down", statusUpdatedAt: 1 }));
   await collect(book);
   expect([book.store.nodes.size, book.slots().length]).toEqual([0, 1]);
   await collect(book);
-  expect([book.store.jobs.size, book.slots()]).toEqual([1, []]);
+  book.addNodes(sampleNode(2), sampleNode(1));
+  const placedOn = book.decide({ type: "sysbatch" }).placed.flatMap(({ placements }) => placements);
+  expect(placedOn.map(({ node }) => book.store.nodes.idAt(node))).toEqual([sampleNode(2).id]);
+});
+
+test("a sysbatch job remembers its work on removed nodes for the latest thousand evaluations", async () => {
+  const book = finished("sysbatch");
+  const [oldestId] = book.slots().map((slot) => book.store.allocations.idAt(slot));
+  tag(book);
+  for (let number = 2; number <= 1_001; number++) {
+    book.store.deleteNode(sampleNode(number - 1).id);
+    book.addNodes(sampleNode(number));
+    evaluate(book, { type: "sysbatch", id: sampleNode(number).id });
+    book.report(
+      "complete",
+      book.slots().filter((slot) => book.store.allocations.isLiveAt(slot)),
+    );
+  }
+  book.store.deleteNode(sampleNode(1_001).id);
+  await collect(book);
+  expect([book.slots().length, book.store.allocations.slotOf(oldestId!)]).toEqual([1_000, undefined]);
+});
+
+test.each([
+  [23, 1],
+  [25, 0],
+])("after its node has been down for %i hours, %i sysbatch jobs wait for its result", async (hours, count) => {
+  const book = regionBook([sampleNode(1)], [sampleJob({ type: "sysbatch" })]);
+  evaluate(book, { type: "sysbatch" });
+  book.report("running", book.slots());
+  book.store.putNode(sampleNode(1, { status: "down", statusUpdatedAt: (laterMs(book) - hours * HOUR_MS) / 1000 }));
+  evaluate(book, { type: "sysbatch", id: sampleNode(9).id });
+  expect(book.store.job("default", "web")?.status).toBe("dead");
+  await collect(book);
+  expect([book.store.jobs.size, book.store.nodes.size, book.slots().length]).toEqual([count, count, count]);
 });
 
 test("a service that was scaled to zero is kept, although its allocations are collected", async () => {
