@@ -25,7 +25,7 @@ export function absenceRules(group: TaskGroup): AbsenceRules | undefined {
 }
 
 /** The longest time that a node needs to stop a group. It stops the leader, then the other tasks, then the sidecars. */
-function longestStopNs(group: TaskGroup): number {
+export function longestStopNs(group: TaskGroup): number {
   const tasks = group.tasks ?? [];
   const stepOf = ({ leader, lifecycle }: Task): string =>
     leader ? "leader" : lifecycle?.sidecar ? "sidecar" : "other";

@@ -10,6 +10,7 @@ export {
   isNodeLost,
   isStillFailing,
   isStopping,
+  longestStopNs,
   mayStillRun,
 } from "./absence.ts";
 export { type SharedMetric } from "./allocation-table.ts";

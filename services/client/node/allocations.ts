@@ -22,6 +22,7 @@ export interface AllocationsOptions {
   readonly store: AllocStore;
   readonly region: RegionMemory;
   readonly report: (report: AllocReport) => void;
+  readonly changed: (allocId: string) => void;
   readonly forget: (allocId: string) => void;
   readonly hasToldEnd: (allocId: string) => boolean;
   readonly keepLogs: (allocId: string) => Promise<void>;
@@ -435,9 +436,10 @@ export class Allocations {
   }
 
   #changed(report: AllocReport): void {
+    const { id } = report.allocation;
+    this.#options.changed(id);
     this.#options.environment.observer?.reported(report);
     this.#report(report);
-    const { id } = report.allocation;
     if (this.#unsure.size > 0 && this.#runners.get(id)?.isUnsure === false) this.#becameSure(id);
     if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
     const group = groupIn(report.allocation);

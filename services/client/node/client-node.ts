@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { cpus, uptime } from "node:os";
+import { cpus } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import { withConsulFacts } from "#core/consul";
@@ -19,10 +19,9 @@ import type { ReadApi } from "#client/template";
 import type { NodeVault, VaultClusterConfig } from "#client/vault";
 import { NodeVolumes } from "#client/volume";
 import { Allocations } from "./allocations.ts";
-import { bootId } from "#client/process";
 import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
-import { ServerContact } from "./contact.ts";
+import { openContact, type ServerContact } from "./contact.ts";
 import { DiskCapacity } from "./disk-capacity.ts";
 import { createDrivers, type NodeDrivers } from "./drivers.ts";
 import { makeFolders } from "./folders.ts";
@@ -148,6 +147,7 @@ export class ClientNode {
       forget: (allocId) => this.#reporter.forget(allocId),
       hasToldEnd: (allocId) => this.#reporter.hasToldEnd(allocId),
       keepLogs: (allocId) => this.logs.keep(allocId),
+      changed: (allocId) => this.#contact.changed(allocId),
       recovered: () => this.#settle(),
     });
     this.garbage = new GarbageCollector({
@@ -210,13 +210,7 @@ export class ClientNode {
     if (!identity.ok) return identity;
     const region = RegionMemory.open(config.stateDirectory, logger);
     if (!region.ok) return region;
-    const contact = ServerContact.open({
-      stateDirectory: config.stateDirectory,
-      timers,
-      logger,
-      uptimeMs: () => uptime() * 1000,
-      boot: bootId(),
-    });
+    const contact = openContact(stateDirectory, options);
     if (!contact.ok) return contact;
     const volumes = await NodeVolumes.open({ ...options, ...config, config: config.volumes, identity: identity.value });
     if (!volumes.ok) return volumes;

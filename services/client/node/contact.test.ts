@@ -10,6 +10,8 @@ import { ManualTime, MemoryLogger } from "#test/clients";
 import { rootComponents, SmallDisk } from "#test/support";
 import { ServerContact } from "./contact.ts";
 
+const deadlines = { renew: () => undefined, changed: () => undefined, close: () => undefined };
+
 test.runIf(rootComponents())("the next agent knows of a contact that happened while the disk was full", async () => {
   const disk = SmallDisk.mount(mkdtempSync(join(tmpdir(), "drover-contact-")), 1);
   if (typeof disk === "string") throw new Error(disk);
@@ -23,7 +25,7 @@ test.runIf(rootComponents())("the next agent knows of a contact that happened wh
   const open = (): ServerContact => {
     const uptimeMs = (): number => time.monotonicMs();
     const contact = orThrow(
-      ServerContact.open({ stateDirectory: disk.path, timers: time, logger, uptimeMs, boot: "a" }),
+      ServerContact.open({ stateDirectory: disk.path, timers: time, logger, uptimeMs, boot: "a", deadlines }),
     );
     contact.watch({ all: [runner as unknown as AllocRunner] });
     return contact;
@@ -51,7 +53,7 @@ test.each([
   const runner = { allocation: { name: "web" }, stopWithoutServerNs: 25e9, isWanted: true, giveUp: vi.fn() };
   const options = { stateDirectory, timers: new ManualTime(), logger: new MemoryLogger(), uptimeMs: () => 5000 };
   const open = (boot: string): ServerContact => {
-    const contact = orThrow(ServerContact.open({ ...options, boot }));
+    const contact = orThrow(ServerContact.open({ ...options, boot, deadlines }));
     contact.watch({ all: [runner as unknown as AllocRunner] });
     return contact;
   };
@@ -71,9 +73,22 @@ test("a disk that stalls while a contact is stored does not block the agent", as
   const rescuer = spawn("sh", ["-c", 'sleep 4; exec cat "$0"', pipe], { stdio: "ignore" });
   onTestFinished(() => void rescuer.kill());
   const options = { stateDirectory, timers: new ManualTime(), logger: new MemoryLogger(), uptimeMs: () => 5000 };
-  const contact = orThrow(ServerContact.open({ ...options, boot: "a" }));
+  const contact = orThrow(ServerContact.open({ ...options, boot: "a", deadlines }));
   contact.watch({ all: [{ stopWithoutServerNs: 25e9, isWanted: true } as AllocRunner] });
   const stored = contact.reached();
   expect(await readFile(pipe, "utf8")).toContain('"uptimeMs":5000');
   await stored;
+});
+
+test("an answer that a blocked agent reads after the limit has expired does not extend the limit", async () => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), "drover-contact-"));
+  onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
+  let nowMs = 0;
+  const runner = { allocation: { name: "web" }, stopWithoutServerNs: 25e9, isWanted: true, giveUp: vi.fn() };
+  const options = { stateDirectory, timers: new ManualTime(), logger: new MemoryLogger(), uptimeMs: () => nowMs };
+  const contact = orThrow(ServerContact.open({ ...options, boot: "a", deadlines }));
+  contact.watch({ all: [runner as unknown as AllocRunner] });
+  nowMs = 25_000;
+  await contact.reached();
+  expect(runner.giveUp).toHaveBeenCalledOnce();
 });

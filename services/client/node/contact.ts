@@ -1,17 +1,19 @@
 import { existsSync } from "node:fs";
+import { uptime } from "node:os";
 import { join } from "node:path";
 import type { Logger, Result, TimerHandle, Timers } from "#core/base";
 import { ok } from "#core/base";
 import type { AllocRunner } from "#client/alloc";
+import { bootId } from "#client/process";
 import { overwriteChecked, readOrSetAside, writeCheckedInBackground } from "#client/state";
+import { WatchdogLink } from "#client/supervisor";
+import { Deadlines, silenceLimitMs } from "./deadlines.ts";
 
 const VERSIONS = { current: 1, oldest: 1 };
 /**
  * The maximum time between two checks. One long timer would fire late, because timers pause while the machine sleeps.
  */
 const CHECK_MAX_MS = 5_000;
-/** The lower bound for `stop_on_client_after`. A node needs this long to notice that no server answers. */
-const LIMIT_MIN_MS = 2_000;
 
 interface Stored {
   readonly boot: string;
@@ -29,6 +31,16 @@ export interface ServerContactOptions {
   readonly uptimeMs: () => number;
   /** An id that changes with every boot. */
   readonly boot: string;
+  readonly deadlines: Pick<Deadlines, "renew" | "changed" | "close">;
+}
+
+export function openContact(
+  stateDirectory: string,
+  { timers, logger }: Pick<ServerContactOptions, "timers" | "logger">,
+): Result<ServerContact> {
+  const deadlines = new Deadlines(new WatchdogLink(join(stateDirectory, "supervisor"), timers, logger));
+  const uptimeMs = (): number => uptime() * 1000;
+  return ServerContact.open({ stateDirectory, timers, logger, uptimeMs, boot: bootId(), deadlines });
 }
 
 /**
@@ -40,6 +52,8 @@ export class ServerContact {
   readonly #options: ServerContactOptions;
   readonly #path: string;
   #lastMs: number;
+  /** The time at which the first limit expires, as of the latest check. */
+  #dueMs = Infinity;
   #timer: TimerHandle | undefined;
   #isClosed = false;
   #isWriting = false;
@@ -81,10 +95,11 @@ export class ServerContact {
    * early rather than too late.
    */
   async reached(): Promise<void> {
+    // An agent that was blocked may read an old answer before its timer fires. That must not undo an expired limit.
+    if (this.#options.uptimeMs() >= this.#dueMs) this.check();
     this.#lastMs = this.#options.uptimeMs();
-    if (this.limitMs === undefined) return;
     this.check();
-    if (this.#isWriting) return;
+    if (this.limitMs === undefined || this.#isWriting) return;
     this.#isWriting = true;
     const stored: Stored = { boot: this.#options.boot, uptimeMs: this.#lastMs };
     const isWritten = await writeCheckedInBackground(this.#path, VERSIONS.current, stored);
@@ -96,16 +111,26 @@ export class ServerContact {
   check(): void {
     this.#timer?.cancel();
     if (this.#isClosed) return;
-    const silentMs = this.#options.uptimeMs() - this.#lastMs;
+    const nowMs = this.#options.uptimeMs();
+    const silentMs = nowMs - this.#lastMs;
+    // If the time of the last contact is unknown, the tasks still get the time for an orderly stop.
+    this.#options.deadlines.renew(this.#allocations.all, Number.isFinite(silentMs) ? this.#lastMs : nowMs);
     for (const { runner, limitMs } of this.#limited()) if (silentMs >= limitMs) this.#stop(runner, silentMs);
     const { limitMs } = this;
+    this.#dueMs = limitMs === undefined ? Infinity : this.#lastMs + limitMs;
     if (limitMs === undefined) return;
     const nextMs = Math.min(CHECK_MAX_MS, Math.max(0, limitMs - silentMs));
     this.#timer = this.#options.timers.after(nextMs, () => this.check());
   }
 
+  /** Call this when the tasks of an allocation have changed. */
+  changed(allocId: string): void {
+    this.#options.deadlines.changed(allocId);
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#options.deadlines.close();
     this.#timer?.cancel();
   }
 
@@ -122,7 +147,7 @@ export class ServerContact {
     return [...this.#allocations.all].flatMap((runner) => {
       const { stopWithoutServerNs } = runner;
       if (stopWithoutServerNs === null || !runner.isWanted || runner.isDone) return [];
-      return [{ runner, limitMs: Math.max(LIMIT_MIN_MS, stopWithoutServerNs / 1e6) }];
+      return [{ runner, limitMs: silenceLimitMs(stopWithoutServerNs) }];
     });
   }
 }

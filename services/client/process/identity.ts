@@ -9,6 +9,14 @@ export interface ProcessIdentity {
   readonly start: string;
 }
 
+/**
+ * All processes of a task: the members of a control group, the process group that `first` leads, or the container whose
+ * processes end together with `first`.
+ */
+export type ProcessSet =
+  | { readonly kind: "cgroup"; readonly cgroup: string }
+  | { readonly kind: "group" | "container"; readonly first: ProcessIdentity };
+
 /** Identifies the process that has `pid` now. Returns undefined if there is none, or only a zombie. */
 export function identify(pid: number): ProcessIdentity | undefined {
   const start = platform() === "linux" ? startFromProc(pid) : startFromPs(pid);

@@ -417,7 +417,7 @@ function send(socket: Socket, id: number, pending: Pending): void {
   socket.write(encodeFrame({ ...pending.request, id }));
 }
 
-function open(path: string): Promise<Socket | undefined> {
+export function open(path: string): Promise<Socket | undefined> {
   return new Promise((resolve) => {
     const socket = createConnection(path);
     socket.once("connect", () => resolve(socket));

@@ -21,18 +21,20 @@ export interface SupervisorPlaces {
   readonly directory: string;
   readonly runs: string;
   readonly socket: string;
+  readonly watchdogSocket: string;
   readonly log: string;
   /** Contains the pid and the start time of the supervisor. */
   readonly self: string;
 }
 
 export function supervisorPlaces(directory: string): SupervisorPlaces {
-  const near = join(directory, "socket");
-  const isLong = Buffer.byteLength(near) > SOCKET_PATH_MAX;
+  const isLong = Buffer.byteLength(join(directory, "socket")) > SOCKET_PATH_MAX;
+  const sockets = isLong ? farDirectory(directory) : directory;
   return {
     directory,
     runs: join(directory, "runs"),
-    socket: isLong ? join(farDirectory(directory), "socket") : near,
+    socket: join(sockets, "socket"),
+    watchdogSocket: join(sockets, "watchdog"),
     log: join(directory, "supervisor.log"),
     self: join(directory, "supervisor.json"),
   };

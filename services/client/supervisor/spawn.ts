@@ -14,8 +14,8 @@ export interface SpawnedSupervisor {
 }
 
 /**
- * Starts a supervisor that continues to run when the agent exits. It has its own session and log file, and inherits
- * only the PATH variable.
+ * Starts a supervisor or a watchdog, which continues to run when the agent exits. It has its own session, writes to the
+ * supervisor's log, and inherits only the PATH variable.
  */
 export function spawnSupervisor(entry: string, places: SupervisorPlaces): SpawnedSupervisor {
   mkdirSync(places.directory, { recursive: true, mode: 0o700 });

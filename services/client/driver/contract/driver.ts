@@ -1,6 +1,6 @@
 import type { Result } from "#core/base";
 import type { Exit } from "#core/runner";
-import type { ProcessSession } from "#client/process";
+import type { ProcessSession, ProcessSet } from "#client/process";
 import type { LaunchRequest } from "./launch.ts";
 
 /** The reason why a task could not be started. Trying again can help only if `recoverable` is true. */
@@ -101,6 +101,8 @@ export interface Driver {
    * has. Its watcher may not have been told yet.
    */
   exitTimeMs?(runId: string): number | undefined;
+  /** The processes of a run that was started or recovered, if they can be killed without this driver. */
+  processesOf?(runId: string): ProcessSet | undefined;
   signal(runId: string, signal: string): Promise<Result<void>>;
   /** Begins to end a run, which may take `timeoutMs`. A driver without this is told to send the signal. */
   stop?(runId: string, signal: string, timeoutMs: number): Promise<Result<void>>;

@@ -126,6 +126,10 @@ export class Containers {
     return this.#runs.get(runId)?.hasExited ? this.#setup.context.clock.nowMs() : undefined;
   }
 
+  processesOf(runId: string): ContainerRun["processes"] {
+    return this.#runs.get(runId)?.processes;
+  }
+
   release(runId: string): Promise<Result<void>> {
     this.#runs.get(runId)?.detach();
     this.#runs.delete(runId);

@@ -59,6 +59,7 @@ function containerDriver(setup: Setup): Driver {
     exec: (runId, request, signal) => lazy.use((all) => all.withRun(runId, (run) => run.exec(request, signal))),
     address: (runId) => lazy.loaded?.address(runId),
     exitTimeMs: (runId) => lazy.loaded?.exitTimeMs(runId),
+    processesOf: (runId) => lazy.loaded?.processesOf(runId),
     release: async (runId) => void (await lazy.use((all) => all.release(runId))),
     async forgetOthers(claimed) {
       if (existsSync(setup.context.stateDirectory)) await lazy.use((all) => all.forgetOthers(claimed));

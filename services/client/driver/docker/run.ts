@@ -4,7 +4,7 @@ import { err, ok, type Result } from "#core/base";
 import type { Exit } from "#core/runner";
 import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } from "#client/driver/contract";
 import { RotatingLog } from "#client/log";
-import { bootId, identify, isSame, type ProcessIdentity, signalNumber } from "#client/process";
+import { bootId, identify, isSame, type ProcessIdentity, type ProcessSet, signalNumber } from "#client/process";
 import { type Daemon, daemonFailure } from "./daemon.ts";
 import { execIn } from "./exec.ts";
 import { framedMessages, terminalMessages } from "./frames.ts";
@@ -46,6 +46,10 @@ export class ContainerRun {
   get address(): TaskAddress | undefined {
     const { ip, ports } = this.#record;
     return ip === undefined ? undefined : { ip, ports };
+  }
+
+  get processes(): ProcessSet | undefined {
+    return this.#process && { kind: "container", first: this.#process };
   }
 
   /** Whether the container is known to have exited. This needs no answer from the daemon. */

@@ -17,7 +17,7 @@ import {
   type StartResult,
   type TaskUsage,
 } from "#client/driver/contract";
-import { signalNumber } from "#client/process";
+import { type ProcessSet, signalNumber } from "#client/process";
 import type { OutputRules, RunListener, RunRequest, RunStatus } from "#client/supervisor";
 import { binaryCandidates, findBinary, makeExecutable } from "./binary.ts";
 import { readExecContext, runBesideTask } from "./commands.ts";
@@ -79,6 +79,12 @@ export abstract class SupervisedDriver implements Driver {
 
   exitTimeMs(runId: string): number | undefined {
     return this.context.supervisor.exitTimeMs(runId);
+  }
+
+  processesOf(runId: string): ProcessSet | undefined {
+    const { cgroup, shell } = this.#runs.get(runId) ?? {};
+    if (cgroup !== undefined) return { kind: "cgroup", cgroup };
+    return shell ? { kind: "group", first: shell } : undefined;
   }
 
   /** Sends a signal to a run. If this system does not know the name of the signal, SIGINT is sent, as in Nomad. */

@@ -1,0 +1,94 @@
+/** These tests check that `stop_on_client_after` holds while no agent can act. */
+import { spawn } from "node:child_process";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { uptime } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { type Allocation, DisconnectStrategy } from "#core/model";
+import { empty } from "#core/schema";
+import type { ClientNode } from "#client/node";
+import { identify, isSame, type ProcessIdentity } from "#client/process";
+import { type GuardedRun, supervisorPlaces, WatchdogLink } from "#client/supervisor";
+import {
+  allocationOf,
+  clientConfig,
+  eventually,
+  jobOf,
+  MemoryLogger,
+  realTimers,
+  RememberingServers,
+  shellTask,
+  startClient,
+} from "#test/clients";
+
+const config = clientConfig();
+const servers = new RememberingServers();
+let client: ClientNode;
+let lastId = 0;
+
+beforeAll(async () => {
+  client = await startClient({ config, link: servers });
+});
+
+afterAll(async () => {
+  await client.leave({ stopTasks: true, killTimeoutCapMs: 100, deadlineMs: 5000, removeFiles: true });
+  rmSync(dirname(config.stateDirectory), { recursive: true });
+});
+
+const leaveRunning = () => client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+
+function processIn(path: string): Promise<ProcessIdentity> {
+  return eventually("the task runs", () => existsSync(path) && identify(Number(readFileSync(path, "utf8"))));
+}
+
+/** Runs a service, and returns a child process of its task. */
+async function run(limitSeconds?: number): Promise<{ allocation: Allocation; child: ProcessIdentity }> {
+  const id = `00000000-0000-4000-8000-${String(++lastId).padStart(12, "0")}`;
+  const disconnect = limitSeconds ? empty(DisconnectStrategy, { stopOnClientAfterNs: limitSeconds * 1e9 }) : null;
+  const task = shellTask("main", "sleep 900 & echo $! >pid; wait");
+  const allocation = allocationOf(id, jobOf(id, "service", [task], { disconnect }));
+  servers.place(allocation);
+  await eventually("it is running", () => servers.updates.get(id)?.clientStatus === "running");
+  return { allocation, child: await processIn(join(config.allocDirectory, id, "main/pid")) };
+}
+
+test("tasks survive a restart of the agent within their timeout, and are killed if no agent returns", async () => {
+  const [limited, patient, plain] = await Promise.all([run(6), run(600), run()]);
+  await leaveRunning();
+  const firstDeadlineMs = performance.now() + 7_000;
+  client = await startClient({ config, link: servers });
+  await eventually("the first deadline has passed", () => performance.now() > firstDeadlineMs + 500);
+  expect(isSame(limited.child)).toBe(true);
+
+  await leaveRunning();
+  await eventually("the task was killed", () => !isSame(limited.child));
+  expect([isSame(patient.child), isSame(plain.child)]).toEqual([true, true]);
+  client = await startClient({ config, link: servers });
+  await eventually("it is lost", () => servers.updates.get(limited.allocation.id)?.clientStatus === "lost");
+});
+
+test("the watchdog keeps the processes of a run that the next agent has not recovered, and then exits", async () => {
+  const directory = join(dirname(config.stateDirectory), "other");
+  const guard = (runs: readonly GuardedRun[]): WatchdogLink => {
+    const link = new WatchdogLink(directory, realTimers, new MemoryLogger());
+    onTestFinished(() => link.close());
+    link.guard(runs);
+    return link;
+  };
+  const startGroup = async (runId: string, deadlineMs: number) => {
+    const path = join(dirname(directory), runId);
+    const shell = spawn("sh", ["-c", 'sleep 60 & echo $! >"$0"; wait', path], { detached: true, stdio: "ignore" });
+    const processes = { kind: "group", first: identify(shell.pid!)! } as const;
+    return { run: { runId, deadlineMs, processes }, child: await processIn(path) };
+  };
+  const [overdue, kept] = await Promise.all([startGroup("overdue", 0), startGroup("kept", uptime() * 1000 + 600_000)]);
+  const first = guard([overdue.run, kept.run]);
+  await eventually("the overdue run was killed", () => !isSame(overdue.child));
+  first.close();
+  expect(isSame(kept.child)).toBe(true);
+  const second = guard([{ runId: "kept", deadlineMs: 0 }]);
+  await eventually("the other run was killed", () => !isSame(kept.child));
+  second.close();
+  const socket = supervisorPlaces(directory).watchdogSocket;
+  await eventually("the watchdog has exited", () => !readFileSync("/proc/net/unix", "utf8").includes(socket));
+});
