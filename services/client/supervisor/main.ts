@@ -2,7 +2,6 @@
  * The main program of the supervisor, started as `node main.js DIRECTORY`. There is one for each node, and it runs in
  * the background. It exits by itself when there are no runs and no agent.
  */
-import { rmSync } from "node:fs";
 import { closeInherited } from "#client/process";
 import { linuxKernel } from "./kernel.ts";
 import type { Mover } from "./pipe.ts";
@@ -24,12 +23,8 @@ process.title = "drover-supervisor";
 process.stderr.on("error", () => {});
 for (const signal of ["SIGHUP", "SIGINT", "SIGPIPE"] as const) process.on(signal, () => {});
 
-await new Supervisor(places, await findMover(), () => {
-  rmSync(places.socket, { force: true });
-  rmSync(places.self, { force: true });
-  // The process kills itself, because an orderly exit would wait up to a second for the thread that watches the pipes.
-  process.kill(process.pid, "SIGKILL");
-}).open();
+// The process kills itself, because an orderly exit would wait up to a second for the thread that watches the pipes.
+await new Supervisor(places, await findMover(), () => process.kill(process.pid, "SIGKILL")).open();
 
 /**
  * Returns the functions that move output with splice(2). If they are missing, a supervisor that is killed can lose a

@@ -112,10 +112,10 @@ export class Run {
       run.#openPipes();
       for (const pipe of run.#pipes) pipe.openLog();
       const started = await run.#launch(request, tools);
-      if (!started.ok) await run.#abandon();
+      if (!started.ok) await run.abandon();
       return started.ok ? ok(run) : started;
     } catch (cause) {
-      await run.#abandon();
+      await run.abandon();
       return err("io", (cause as Error).message, { cause: cause as Error });
     }
   }
@@ -162,6 +162,12 @@ export class Run {
       this.#save();
     }
     return sendSignal(target, signal);
+  }
+
+  /** Kills all processes of the run, and removes its files. */
+  async abandon(): Promise<void> {
+    await this.#clearAway();
+    this.forget();
   }
 
   /** Removes all files of the run. */
@@ -356,11 +362,6 @@ export class Run {
   #closePipes(): void {
     for (const pipe of this.#pipes) pipe.drainAndClose();
     this.#pipes = [];
-  }
-
-  async #abandon(): Promise<void> {
-    await this.#clearAway();
-    this.forget();
   }
 
   #save(): Result<void> {

@@ -19,6 +19,7 @@ import {
   type RunRequest,
   type RunStatus,
 } from "./protocol.ts";
+import { replacementCheck } from "./replaced-folder.ts";
 import { Run, type RunTools, type RunWatcher } from "./run.ts";
 
 const RUNS_MAX = 10_000;
@@ -46,7 +47,7 @@ const RUN_ID = /^[A-Za-z0-9_-]{1,64}$/;
  */
 export class Supervisor implements RunWatcher {
   readonly #places: SupervisorPlaces;
-  readonly #onIdle: () => void;
+  readonly #exit: () => void;
   readonly #runs = new Map<string, Run>();
   readonly #starting = new Map<string, Promise<Result<Run>>>();
   readonly #connections = new Set<Socket>();
@@ -59,10 +60,12 @@ export class Supervisor implements RunWatcher {
   readonly #waitingStarts: (() => void)[] = [];
   #latestTurn = Promise.resolve();
   #isIdentityRecorded = false;
+  #replacementChecks: (() => boolean)[] = [];
+  #ticking: NodeJS.Timeout | undefined;
 
-  constructor(places: SupervisorPlaces, mover: Mover | undefined, onIdle: () => void) {
+  constructor(places: SupervisorPlaces, mover: Mover | undefined, exit: () => void) {
     this.#places = places;
-    this.#onIdle = onIdle;
+    this.#exit = exit;
     this.#tools = { mkfifo: tool("mkfifo"), sleep: tool("sleep"), mover };
     this.#server = createServer((socket) => this.#accept(socket));
     this.#server.maxConnections = CONNECTIONS_MAX;
@@ -75,7 +78,8 @@ export class Supervisor implements RunWatcher {
     assert(isPrivate(dirname(this.#places.socket)), `${dirname(this.#places.socket)} is open to other users`);
     this.#recoverAll();
     this.#watchRuns();
-    setInterval(() => this.#tick(), CHECK_EVERY_MS);
+    this.#replacementChecks = [this.#places.runs, dirname(this.#places.directory)].map(replacementCheck);
+    this.#ticking = setInterval(() => this.#tick(), CHECK_EVERY_MS);
     rmSync(this.#places.socket, { force: true });
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
@@ -132,12 +136,32 @@ export class Supervisor implements RunWatcher {
   }
 
   #tick(): void {
+    if (this.#connections.size === 0 && this.#replacementChecks.some((isReplaced) => isReplaced()))
+      return void this.#giveWay();
     this.#checkSome();
     if (!this.#isIdentityRecorded) this.#recordIdentity();
     const isIdle = this.#runs.size + this.#starting.size + this.#connections.size === 0;
-    if (this.#isUseless()) this.#onIdle();
+    if (this.#isUseless()) this.#retire();
     if (!isIdle) this.#idleSinceMs = performance.now();
-    else if (performance.now() - this.#idleSinceMs > IDLE_MS) this.#onIdle();
+    else if (performance.now() - this.#idleSinceMs > IDLE_MS) this.#retire();
+  }
+
+  /**
+   * Exits because the state directory was deleted and another one has taken its place. The runs that the new one does not
+   * record are killed, because no agent can find them any more, and they would run beside their replacements for ever.
+   */
+  async #giveWay(): Promise<void> {
+    clearInterval(this.#ticking);
+    const copied = new Set(recordedRuns(this.#places.runs));
+    const orphans = [...this.#runs].filter(([runId]) => !copied.has(runId));
+    await Promise.allSettled(orphans.map(([, run]) => run.abandon()));
+    this.#exit();
+  }
+
+  /** Removes the socket and the identity of this process, and exits. */
+  #retire(): void {
+    for (const path of [this.#places.socket, this.#places.self]) rmSync(path, { force: true });
+    this.#exit();
   }
 
   /**
@@ -256,7 +280,7 @@ export class Supervisor implements RunWatcher {
 
   #leave(): Result<boolean> {
     const isFree = this.#runs.size + this.#starting.size === 0;
-    if (isFree) setImmediate(this.#onIdle);
+    if (isFree) setImmediate(() => this.#retire());
     return ok(isFree);
   }
 
