@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Failure, utf8Encode } from "#core/base";
 import { isNewLog, type LogHandle, openLog, type OpenedLog, type PersistBatch } from "#server/log";
@@ -116,6 +117,23 @@ describe("the log's worker", () => {
     expect(opened).toMatchObject({ ok: false, failure: { code: "io" } });
     expect(listener.failures).toEqual([]);
   });
+
+  it.each(["deleted", "replaced by a copy"])(
+    "fails instead of confirming a write after its folder was %s",
+    async (fate) => {
+      const folder = newFolder();
+      const listener = new Listener();
+      const { log } = await open(folder, listener);
+      cpSync(folder, `${folder}.copy`, { recursive: true });
+      rmSync(folder, { recursive: true });
+      if (fate !== "deleted") renameSync(`${folder}.copy`, folder);
+      // The log looks for its files at most every 10 ms.
+      await sleep(20);
+      log.append(batch(1, 1, 1));
+      await expect.poll(() => listener.failures.length + listener.epochs.length).toBe(1);
+      expect(listener.failures).toMatchObject([{ message: expect.stringContaining("deleted, moved or replaced") }]);
+    },
+  );
 
   it("keeps the hard state, and entries of every length", async () => {
     const folder = newFolder();

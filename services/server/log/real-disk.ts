@@ -9,6 +9,7 @@ import {
   readSync,
   renameSync,
   statfsSync,
+  statSync,
   unlinkSync,
   writeSync,
 } from "node:fs";
@@ -17,6 +18,8 @@ import { type Disk, readFully } from "#core/log";
 
 const FILE_MODE = 0o600;
 const OPEN_FILES_MAX = 8;
+/** The minimum time between two checks that a synced file is still in the folder. It keeps them cheap under load. */
+const PRESENCE_CHECK_MS = 10;
 
 /**
  * A folder in the file system. The files that were opened last stay open, so that the current segment and the slots of
@@ -25,6 +28,7 @@ const OPEN_FILES_MAX = 8;
 export class RealDisk implements Disk {
   readonly #folder: string;
   readonly #descriptors = new Map<string, number>();
+  #nextCheckMs = 0;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -54,6 +58,7 @@ export class RealDisk implements Disk {
 
   sync(name: string): void {
     fdatasyncSync(this.#existing(name));
+    this.#checkPresence(name);
   }
 
   rename(from: string, to: string): void {
@@ -87,6 +92,18 @@ export class RealDisk implements Disk {
 
   close(): void {
     for (const name of this.#descriptors.keys()) this.#forget(name);
+  }
+
+  /** Throws if an open file is no longer in the folder. Writing to it still succeeds, but no later start can read it. */
+  #checkPresence(name: string): void {
+    const nowMs = performance.now();
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + PRESENCE_CHECK_MS;
+    const path = join(this.#folder, name);
+    if (statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(this.#existing(name)).ino) return;
+    throw new Error(
+      `${path} was deleted, moved or replaced while the server was running; put the data directory back, or restore a snapshot`,
+    );
   }
 
   /** Opens a file that must exist. Reading or syncing a missing file fails instead of creating it. */
