@@ -11,6 +11,7 @@ import { desiredStateKey } from "./desired-state.ts";
 import { isOfEarlierNode, onThisNode, stopEarlierNode } from "./earlier-node.ts";
 import { groupIn, isInTheWayOf, needsNodeAlone } from "./occupancy.ts";
 import type { RegionMemory } from "./region-memory.ts";
+import { stopUnlisted } from "./unlisted.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
 const MOVE_RETRY_MS = 1_000;
@@ -464,7 +465,7 @@ export class Allocations {
     if (runner === undefined) return;
     this.#unwanted.add(allocId);
     if (runner.isDone) return void this.destroy(allocId);
-    runner.stop(false);
+    stopUnlisted(runner, this.#logger);
   }
 }
 

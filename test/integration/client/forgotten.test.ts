@@ -109,7 +109,8 @@ test("a region whose state was restored knows the allocation again, and can stop
   await eventually("it has ended", () => servers.updates.get(ID)?.clientStatus === "complete");
 });
 
-test("an allocation ends if a region that knows the node no longer lists it", async () => {
+test("an allocation ends if a region that knows the node no longer lists it, and the log says why", async () => {
   await meet(new RememberingServers(), lease);
   await eventually("its folder is gone", () => !existsSync(join(config.allocDirectory, ID)));
+  expect(logger.lines).toContainEqual(expect.stringContaining("stops, because the servers no longer list it"));
 });
