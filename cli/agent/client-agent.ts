@@ -31,7 +31,7 @@ export async function startClientAgent(
     servers: options.serverAddresses,
     region: options.region,
     introductionToken: () => ok(options.introductionToken || storedIntroduction(directory, logger)),
-    ...answeringFor(() => parts.client),
+    ...answeringFor(() => parts.client, logger.child("client")),
     timers,
     random,
     logger: logger.child("link"),

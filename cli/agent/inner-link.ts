@@ -36,7 +36,7 @@ export function openInnerLink(
     servers: [server.peers.address],
     region,
     introductionToken: (node) => introductionOf(node, server),
-    ...answeringFor(client),
+    ...answeringFor(client, logger.child("client")),
     timers,
     random,
     logger: logger.child("link"),

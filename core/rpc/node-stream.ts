@@ -89,6 +89,8 @@ const nodeUpFields = {
   sign: ref(15, () => IdentityRequest, { nullable: true }),
   /** Accompanies `register`. */
   introductionToken: text(16),
+  /** A random id of the agent's process. It accompanies every call except heartbeats. Version 0.1.0 leaves it out. */
+  agentId: text(17),
 };
 /** A call from a node to its server. Exactly one of the nullable fields is set. */
 export interface NodeUp extends InferFields<typeof nodeUpFields> {}
@@ -168,6 +170,8 @@ const nodeDownFields = {
   open: ref(5, () => OpenRequest, { nullable: true }),
   /** The answer to `sign`. */
   token: text(10),
+  /** Accompanies `failure` if another agent is connected as this node. */
+  isNodeTaken: bool(11),
 };
 /** A message from a server to a node. It answers a call, pushes allocations, or asks the node to open a call. */
 export interface NodeDown extends InferFields<typeof nodeDownFields> {}

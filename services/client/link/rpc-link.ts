@@ -11,6 +11,7 @@ import {
   type Result,
   type TimerHandle,
   type Timers,
+  uuidFrom,
 } from "#core/base";
 import type { Node } from "#core/model";
 import {
@@ -60,6 +61,8 @@ export interface RpcLinkOptions {
   readonly requests: () => NodeRequests | undefined;
   /** Returns the namespace that a request concerns, if there is one. */
   readonly namespaceOf?: (open: OpenRequest) => string | undefined;
+  /** Called once if another agent is connected as this node. From then on, the link no longer acts as the node. */
+  readonly onTaken?: () => void;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
@@ -73,6 +76,7 @@ interface Watch {
 /** A connection to one of several servers over the node stream. If a server fails, the next one is used. */
 export class RpcLink implements ServerLink {
   readonly #options: RpcLinkOptions;
+  readonly #agentId: string;
   #servers: Servers;
   readonly #leaving = new AbortController();
   #connections: ServerConnections | undefined;
@@ -85,9 +89,11 @@ export class RpcLink implements ServerLink {
   readonly #answers = new CallerQuota(ANSWERS_AT_ONCE_MAX, ANSWERS_AT_ONCE_MAX, ANSWERS_RESERVE);
   #refusals = 0;
   #trouble: string | undefined = "no server has answered yet";
+  #taken: Failure | undefined;
 
   constructor(options: RpcLinkOptions) {
     this.#options = options;
+    this.#agentId = uuidFrom(options.random);
     this.#servers = new Servers(options.servers, options.random);
   }
 
@@ -111,7 +117,7 @@ export class RpcLink implements ServerLink {
 
   /** The reason why no server can be reached, or undefined if one can. */
   get trouble(): string | undefined {
-    return this.#trouble;
+    return this.#taken?.message ?? this.#trouble;
   }
 
   async register(node: Node, signal: AbortSignal): Promise<Result<Lease>> {
@@ -143,8 +149,9 @@ export class RpcLink implements ServerLink {
    * `trouble`.
    */
   async signIdentity(sign: IdentityRequest, signal: AbortSignal): Promise<Result<string>> {
+    if (this.#taken) return { ok: false, failure: this.#taken };
     if (!this.#stream) return err("unavailable", "no server can be reached");
-    const answer = await this.#stream.call({ sign }, signal);
+    const answer = await this.#stream.call({ sign, agentId: this.#agentId }, signal);
     return answer.ok ? ok(answer.value.token) : answer;
   }
 
@@ -179,12 +186,13 @@ export class RpcLink implements ServerLink {
   }
 
   async #call(up: Partial<NodeUp>, signal: AbortSignal): Promise<Result<NodeDown>> {
+    if (this.#taken) return { ok: false, failure: this.#taken };
     const stream = this.#current();
     if (!stream)
       return err("no_path", "no server is known", {
         hint: "name one in client.servers, or check that the servers are registered in Consul",
       });
-    const answer = await stream.call(up, signal);
+    const answer = await stream.call(up.heartbeat ? up : { ...up, agentId: this.#agentId }, signal);
     if (answer.ok) this.#failures = 0;
     if (answer.ok && answer.value.lease) this.#servers.learn(answer.value.lease.servers ?? []);
     this.#trouble = answer.ok ? undefined : answer.failure.message;
@@ -199,6 +207,7 @@ export class RpcLink implements ServerLink {
     const hooks = {
       told: (down: NodeDown) => this.#told(down),
       ended: (reason: Failure) => this.#lost(connections, reason),
+      taken: (reason: Failure) => this.#giveUpNode(reason),
     };
     this.#connections = connections;
     this.#reader = new PushReader();
@@ -249,6 +258,16 @@ export class RpcLink implements ServerLink {
     this.#servers.failed(connections.address, this.#failures > 0);
     if (this.#failures++ === 0) this.#options.logger.log("warn", `lost the node stream: ${reason.message}`);
     this.#watchLater();
+  }
+
+  /** The agent never asks again, because it could win the node whenever the other agent has to reconnect. */
+  #giveUpNode(reason: Failure): void {
+    if (this.#taken) return;
+    this.#taken = reason;
+    this.#watch = undefined;
+    const message = `this agent gets no allocations until it is restarted: ${reason.message}`;
+    this.#options.logger.log("error", message, { hint: reason.hint });
+    this.#options.onTaken?.();
   }
 
   #watchLater(): void {

@@ -13,7 +13,11 @@ test("calling the HTTP port gives a hint to use the RPC port", async () => {
   const address = `127.0.0.1:${(http.address() as AddressInfo).port}`;
   const connections = new Connections(address);
   const options = { address, region: "global", timers: new ManualTime() };
-  const stream = new ServerStream(connections.control(methods.nodeStream), options, { told() {}, ended() {} });
+  const stream = new ServerStream(connections.control(methods.nodeStream), options, {
+    told() {},
+    ended() {},
+    taken() {},
+  });
   const answer = await stream.call({}, new AbortController().signal);
   connections.close();
   http.close();

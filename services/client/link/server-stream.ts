@@ -14,6 +14,8 @@ const WRONG_PORT = { hint: "this may be the HTTP port; client.servers needs the 
 export interface ServerStreamHooks {
   readonly told: (down: NodeDown) => void;
   readonly ended: (reason: Failure) => void;
+  /** The server has refused a call, because another agent is connected as this node. */
+  readonly taken: (reason: Failure) => void;
 }
 
 type Settle = (answer: Result<NodeDown>) => void;
@@ -82,6 +84,7 @@ export class ServerStream {
     if (!down.ok) return this.#end(down.failure.message);
     const { callId, failure: refused } = down.value;
     if (callId === 0) return this.#hooks.told(down.value);
+    if (refused && down.value.isNodeTaken) this.#hooks.taken(fromWireFailure(refused));
     // If the answer is too late, nobody waits for it any more.
     this.#waiting.get(callId)?.(refused ? { ok: false, failure: fromWireFailure(refused) } : ok(down.value));
   }

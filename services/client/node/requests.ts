@@ -1,4 +1,4 @@
-import { err, ok, orThrow, type Result } from "#core/base";
+import { err, type Logger, ok, orThrow, type Result } from "#core/base";
 import {
   AllocFileInfo,
   AllocResourceUsage,
@@ -24,6 +24,7 @@ import { encodeJson } from "#core/wire";
 import type { AllocFiles, StreamRequest } from "#client/files";
 import type { RpcLinkOptions } from "#client/link";
 import type { ClientNode } from "./client-node.ts";
+import { standDown } from "./stand-down.ts";
 
 const FRAME_BYTES = 64 * 1024;
 /**
@@ -84,7 +85,10 @@ export async function answerRequest(
 }
 
 /** Returns the options with which a link answers for a node. `current` returns undefined until the node is open. */
-export function answeringFor(current: () => ClientNode | undefined): Pick<RpcLinkOptions, "requests" | "namespaceOf"> {
+export function answeringFor(
+  current: () => ClientNode | undefined,
+  logger: Logger,
+): Pick<RpcLinkOptions, "requests" | "namespaceOf" | "onTaken"> {
   return {
     requests() {
       const node = current();
@@ -94,6 +98,7 @@ export function answeringFor(current: () => ClientNode | undefined): Pick<RpcLin
       const node = current();
       return node && namespaceOfRequest(node, open);
     },
+    onTaken: () => standDown(current()?.allocations.all ?? [], logger),
   };
 }
 

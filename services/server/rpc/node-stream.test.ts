@@ -1,11 +1,12 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { type Logger, ok, Prng, Secret } from "#core/base";
-import { NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
+import { CallUp, NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
-import { ManualTime } from "#test/clients";
+import { ManualTime, MemoryLogger } from "#test/clients";
 import { sampleJob } from "#test/models";
+import { until } from "#test/support";
 import type { ByteStream } from "./byte-stream.ts";
 import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";
@@ -100,16 +101,73 @@ test("allocations that a node does not read cannot fill the server's memory", as
   expect(wire.writableLength).toBeLessThan(40);
 });
 
-test("an agent whose stream is replaced is told that another agent has its node ID", async () => {
-  const nodes: Partial<NodesPort> = { watch: async () => ok({ [Symbol.dispose]: () => undefined }) };
-  const streams = new NodeStreams({ nodes, region: "global", timers: new ManualTime(), random: new Prng(1) } as never);
-  const wires = [new Wire(), new Wire()];
-  for (const wire of wires) {
+/** A server to which agents connect with the same credentials. `renewals` grows whenever it renews the lease. */
+function contested() {
+  const [timers, renewals] = [new ManualTime(), [] as string[]];
+  const nodes: Partial<NodesPort> = {
+    watch: async () => ok({ [Symbol.dispose]: () => undefined }),
+    renew: (nodeId) => renewals.push(nodeId),
+  };
+  const ports = { timers, random: new Prng(1), logger: new MemoryLogger() };
+  const streams = new NodeStreams({ ...ports, nodes, region: "global" } as never);
+  const connect = (agentId: string, watch = credentials): Wire => {
+    const wire = new Wire();
     streams.accept(wire as unknown as ByteStream);
-    wire.call(1, { watch: credentials });
-    await expect.poll(() => wire.answers.length).toBe(1);
-  }
-  expect(wires.map(({ refusal }) => refusal)).toEqual([expect.stringContaining("same node ID"), undefined]);
+    wire.call(1, { watch, agentId });
+    return wire;
+  };
+  const answerRequest = async (wire: Wire): Promise<void> => {
+    const open = await until("the agent is asked", () => wire.answers.find((down) => down.open)?.open ?? undefined);
+    const call = new Wire();
+    streams.acceptCall(call as unknown as ByteStream);
+    call.push(Buffer.from(encodeBinary(CallUp, empty(CallUp, { requestId: open.requestId }))));
+  };
+  return { timers, renewals, connect, answerRequest };
+}
+
+const answerTo = (wire: Wire) => until("the call is answered", () => wire.answers.find(({ callId }) => callId === 1));
+
+test.each([
+  ["first", "second"],
+  ["", "second"],
+  ["first", ""],
+])("of two agents with the ids %j and %j that connect at once as one node, the second is refused", async (one, two) => {
+  const { connect, answerRequest } = contested();
+  const [first, second] = [connect(one), connect(two)];
+  await answerRequest(first);
+  expect(await answerTo(second)).toMatchObject({ failure: { code: "conflict" }, isNodeTaken: true });
+  expect([(await answerTo(first)).failure, first.writableEnded]).toEqual([null, false]);
+});
+
+test.each(["same", ""])("an agent with the id %j replaces its own stream without waiting", async (agentId) => {
+  const { connect } = contested();
+  const [first, second] = [connect(agentId), connect(agentId)];
+  expect((await answerTo(second)).failure).toBeNull();
+  expect(first.refusal).toContain("same node ID");
+});
+
+test("a new agent gets the node after 3 s if the old one is silent, and the lease is renewed meanwhile", async () => {
+  const { connect, timers, renewals } = contested();
+  const [first, second] = [connect("first"), connect("second")];
+  await until("the old agent is asked", () => first.answers.some(({ open }) => open));
+  await timers.pass(2_999);
+  expect([second.answers.length, renewals.length]).toEqual([0, 6]);
+  await timers.pass(1);
+  expect([(await answerTo(second)).failure, first.writableEnded]).toEqual([null, true]);
+});
+
+test("a new agent gets the node as soon as the connection of the old one breaks", async () => {
+  const { connect } = contested();
+  const [first, second] = [connect("first"), connect("second")];
+  await until("the old agent is asked", () => first.answers.some(({ open }) => open));
+  first.emit("cancelled");
+  expect((await answerTo(second)).failure).toBeNull();
+});
+
+test("a caller with a wrong secret cannot keep a node from its agent", async () => {
+  const { connect } = contested();
+  connect("stranger", { ...credentials, secretId: new Secret("wrong") });
+  expect((await answerTo(connect("real"))).failure).toBeNull();
 });
 
 test.each([

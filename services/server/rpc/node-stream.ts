@@ -41,6 +41,8 @@ export interface NodeStreamOptions {
   readonly logger: Logger;
   /** Resolves when a heartbeat may be handled. It returns undefined if the heartbeat need not wait. */
   readonly heartbeatTurn?: () => Promise<void> | undefined;
+  /** Succeeds when the stream may act as the node, and fails if another agent does so. */
+  readonly claim?: (credentials: NodeCredentials, stream: NodeStream) => Promise<Result<void>>;
 }
 
 /** The server's side of a node's stream. */
@@ -48,6 +50,8 @@ export class NodeStream {
   readonly #stream: ByteStream;
   readonly #options: NodeStreamOptions;
   readonly #proven: (nodeId: string, stream: NodeStream) => Disposable;
+  #agentId = "";
+  #claim: Promise<Result<void>> | undefined;
   #callsAtOnce = 0;
   #waitingBytes = 0;
   #watch: Disposable | undefined;
@@ -80,6 +84,14 @@ export class NodeStream {
   /** Aborted when the stream has ended. */
   get ended(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  get agentId(): string {
+    return this.#agentId;
+  }
+
+  get address(): string {
+    return this.#stream.remoteAddress;
   }
 
   /** Sends a request to the node. Returns false if the stream has ended. */
@@ -137,6 +149,10 @@ export class NodeStream {
     if (turn) await turn;
     const refused = mismatchOf(up, this.#options.region);
     if (refused) return { failure: toWireFailure(refused) };
+    const claimed = up.heartbeat ? undefined : await this.#claimNode(up);
+    if (claimed?.ok === false) return { failure: toWireFailure(claimed.failure), isNodeTaken: true };
+    // A call that has waited for the claim must not overwrite what the agent has since sent on a newer stream.
+    if (claimed && this.#hasEnded) return {};
     if (up.sign) {
       const token = await this.#options.identities.sign(up.sign);
       return token.ok ? { token: token.value } : { failure: toWireFailure(token.failure) };
@@ -146,6 +162,17 @@ export class NodeStream {
     if (done.value === undefined) return {};
     const { heartbeatTtlMs, known = null } = done.value;
     return { lease: { heartbeatTtlMs, known, servers: this.#options.servers?.() ?? null } };
+  }
+
+  /** Claims the node with the first call that names it. The outcome holds for all later calls. */
+  #claimNode({ agentId, register, watch, reports, sign }: NodeUp): Promise<Result<void>> | undefined {
+    if (this.#claim) return this.#claim;
+    const credentials = register
+      ? { nodeId: register.id, secretId: register.secretId }
+      : (watch ?? (reports ?? sign)?.credentials);
+    this.#agentId = agentId;
+    this.#claim = credentials && this.#options.claim?.(credentials, this);
+    return this.#claim;
   }
 
   #do(up: NodeUp): Promise<Result<NodeLease | undefined>> {

@@ -1,17 +1,14 @@
-import { err, type Random, type Result, type Timers } from "#core/base";
+import { err, ok, type Random, type Result, type Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import { answerBundles } from "./bundled-heartbeats.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
+import { NodeClaims } from "./node-claims.ts";
 import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
 
 /** With this many nodes, a server answers heartbeats in groups, because warm processor caches make each much cheaper. */
 const GROUPED_NODES_MIN = 500;
 const GROUP_MS = 100;
-const REPLACED = err(
-  "conflict",
-  "another agent has connected with the same node ID, so both run the tasks of this node; if a data directory was copied, stop the agent of the copy, remove node.json from its state directory, and start it again",
-);
 
 export interface NodeStreamsOptions extends NodeStreamOptions {
   readonly timers: Timers;
@@ -26,8 +23,13 @@ export class NodeStreams {
   #heartbeatTurn: Promise<void> | undefined;
 
   constructor(options: NodeStreamsOptions) {
-    this.#options = { ...options, heartbeatTurn: () => this.#nextHeartbeatTurn() };
     this.#calls = new NodeCalls(options);
+    const claims = new NodeClaims(options, this.#calls);
+    this.#options = {
+      ...options,
+      heartbeatTurn: () => this.#nextHeartbeatTurn(),
+      claim: (credentials, stream) => claims.claim(credentials, stream),
+    };
   }
 
   /** Accepts a new stream from a node. */
@@ -69,14 +71,11 @@ export class NodeStreams {
     }));
   }
 
-  /**
-   * Registers the stream of an authenticated node. It replaces the node's older stream, whose connection has usually
-   * broken unnoticed. If an agent still listens on it, two agents have the same identity.
-   */
+  /** Registers the stream of an authenticated node. It replaces any other stream of that node. */
   #proven(nodeId: string, stream: NodeStream): Disposable {
     const older = this.#byNode.get(nodeId);
     this.#byNode.set(nodeId, stream);
-    if (older !== stream) older?.end(REPLACED);
+    if (older !== stream) older?.end(ok(undefined));
     return {
       [Symbol.dispose]: () => {
         if (this.#byNode.get(nodeId) === stream) this.#byNode.delete(nodeId);

@@ -1,9 +1,11 @@
 /** These tests use three agents: one server and two clients. Everything between them goes over the node stream. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { identify } from "#client/process";
 import {
   type AgentPorts,
   AgentProcess,
@@ -74,7 +76,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const job of ["counter", "mover"])
+  for (const job of ["counter", "mover", "before", "after"])
     await server.call(`/v1/job/${job}?purge=true`, undefined, "DELETE").catch(() => undefined);
   await until("nothing runs", async () => (await running("mover")).length === 0).catch(() => undefined);
   for (const agent of [...clients, server]) await agent.stop();
@@ -230,14 +232,30 @@ test("a client from another region gets a clear error and does not become a node
   await agent.stop();
 });
 
-test("an agent logs that a copy of its data directory is in use", async () => {
-  const original = await startClient("original");
-  const identity = (name: string): string => join(folder, name, "client/node.json");
-  cpSync(identity("original"), identity("copy"));
-  cpSync(join(folder, "original/version"), join(folder, "copy/version"));
-  clients.push(original, await startClient("copy"));
-  const told = await until("it is told", () => /another agent has connected.*/.exec(original.output)?.[0]);
-  expect(told).toContain("same node ID, so both run the tasks of this node; if a data directory was copied");
+test("an agent on a copy of a data directory is refused, and does not disturb the original", async () => {
+  const starts = (): string[] => readFileSync(join(folder, "starts"), "utf8").trim().split("\n");
+  const run = async (job: string): Promise<void> => {
+    const script = `echo ${job} $$ >>${folder}/starts; exec sleep 900`;
+    const onOne = { Constraints: [{ LTarget: "${node.unique.name}", Operand: "=", RTarget: "one" }] };
+    await server.call("/v1/jobs", scriptJob(job, script, { group: onOne }));
+    await until("it runs", async () => (await running(job)).length === 1 && starts().at(-1)?.startsWith(job));
+  };
+  writeFileSync(join(folder, "starts"), "");
+  await run("before");
+  const loggedBefore = clients[0]!.output.length;
+  execFileSync("cp", ["-a", join(folder, "one"), join(folder, "copy")]);
+  // The copied lock names a process that runs on this machine, which it would not do on a cloned one.
+  rmSync(join(folder, "copy/client/lock"));
+  const args = ["-config", "client.hcl", "-node", "copy", "-data-dir", join(folder, "copy")];
+  const copy = await AgentProcess.start(args, folder, await freePorts(), "answer");
+  clients.push(copy);
+  const told = await until("it is told", () => /this agent gets no allocations.*/.exec(copy.output)?.[0]);
+  expect(told).toMatch(/is in use by the agent at 127\.0\.0\.1.*data directory.*remove node\.json/);
+  await run("after");
+  expect(starts().map((line) => identify(Number(line.split(" ")[1])) !== undefined)).toEqual([true, true]);
+  expect(copy.output).toMatch(/before\S* is neither started nor stopped here/);
+  expect((await nodes()).map((node) => node.Name).toSorted()).toEqual(["one", "two"]);
+  expect(clients[0]!.output.slice(loggedBefore)).not.toContain("lost the node stream");
 });
 
 test("a client that knows no server does not start", async () => {

@@ -21,7 +21,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "store.openEvaluations()",
     to: "[]",
-    witness: { region: 36 },
+    witness: { region: 41 },
   },
   {
     name: "neverUnblocks",
@@ -39,7 +39,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/pipeline/broker.js",
     from: "holder !== undefined && holder !== evaluation.id",
     to: "false",
-    witness: { region: 64 },
+    witness: { region: 69 },
   },
   {
     name: "repeatsFinishedWork",
@@ -120,7 +120,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/store/frozen-store.js",
     from: "store.evaluations.clone()",
     to: "store.evaluations",
-    witness: { region: 4 },
+    witness: { region: 6 },
   },
   {
     name: "restoreDropsRollouts",
@@ -165,7 +165,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/forwarding/node-gate.js",
     from: "this.#route.atEndOfTerm(() => stream.destroy())",
     to: "() => {}",
-    witness: { region: 13 },
+    witness: { region: 15 },
   },
   {
     name: "holdsNothing",
