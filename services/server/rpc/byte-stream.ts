@@ -74,7 +74,7 @@ export class ByteStream extends Duplex {
     call.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     call
       .on("data", (piece: Buffer) => this.#received(piece))
-      .on("end", () => this.#stopReading())
+      .on("end", () => this.#ended())
       .on("wantTrailers", () => this.#sendStatus())
       .on("error", () => undefined)
       .on("close", () => this.#closed());
@@ -113,6 +113,11 @@ export class ByteStream extends Duplex {
   override _destroy(error: Error | null, done: Done): void {
     if (!this.#call.closed && !this.#call.writableEnded) closeCall(this.#call, constants.NGHTTP2_CANCEL);
     done(error);
+  }
+
+  /** Node.js also emits `end` when the connection closes. Readers must not take that for the end of the messages. */
+  #ended(): void {
+    if (!this.#call.aborted) this.#stopReading();
   }
 
   #stopReading(): void {

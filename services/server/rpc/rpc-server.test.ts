@@ -1,4 +1,4 @@
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
@@ -167,6 +167,19 @@ test("messages arrive whole, no matter how they are split", async () => {
   ])
     await new Promise<void>((done) => stream.write(bytes.subarray(from, to), () => done()));
   await expect.poll(() => lengths).toEqual([0, 1, 20_000, 0, 5]);
+});
+
+test("a stream whose connection closes does not end as if the caller had sent everything", async () => {
+  const server = new EventEmitter();
+  const socket = connect(await serve((stream) => server.emit("stream", stream)), "127.0.0.1");
+  const connection = connectHttp2("http://127.0.0.1", { createConnection: () => socket }).on("error", () => undefined);
+  cleanups.push(() => connection.destroy());
+  call(connection).write(message(5));
+  const [stream] = (await once(server, "stream")) as [ByteStream];
+  await once(stream, "data");
+  socket.end();
+  await once(stream, "close");
+  expect(stream.readableEnded).toBe(false);
 });
 
 test("a message that is too large or compressed ends its stream with a reason", async () => {
