@@ -1,0 +1,30 @@
+import { once } from "node:events";
+import { Duplex } from "node:stream";
+import { expect, test } from "vitest";
+import { ok, orThrow } from "#core/base";
+import { CallUp } from "#core/rpc";
+import { decodeBinary } from "#core/wire";
+import type { ByteStream } from "#server/rpc";
+import type { LeaderRoute } from "./leader-route.ts";
+import { NodeGate } from "./node-gate.ts";
+
+function streamInto(written: Buffer[]): Duplex {
+  const write = (message: Buffer, _encoding: string, done: () => void): void => {
+    written.push(message);
+    done();
+  };
+  return Object.assign(new Duplex({ objectMode: true, read: () => undefined, write }), { refuse: () => undefined });
+}
+
+test("a follower tells the leader when the answer of a node breaks off", async () => {
+  const relayed: Buffer[] = [];
+  const [node, leader] = [streamInto([]), streamInto(relayed)];
+  const route = { isAlone: false, reach: () => Promise.resolve(ok(leader)) } as unknown as LeaderRoute;
+  new NodeGate(route, {} as never).accept("nodeCall", node as ByteStream);
+  await once(leader, "pipe");
+  node.destroy();
+  await once(leader, "close");
+  expect(relayed.map((bytes) => orThrow(decodeBinary(CallUp, bytes)).failure)).toMatchObject([
+    { message: "the connection to the node broke" },
+  ]);
+});
