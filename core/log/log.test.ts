@@ -170,6 +170,24 @@ describe("the log", () => {
     expect(recovery.findings).toMatchObject([{ type: "damage", sequence: 1 }]);
   });
 
+  it("reports damage when the newest segment is missing together with the slots that name it", () => {
+    const disk = new SimulatedDisk();
+    append(open(disk), batch(1, 1, 3));
+    append(openNewSegment(disk), batch(1, 4, 3));
+    disk.lose(segmentName(2));
+    disk.lose(SLOTS_NAME);
+    const { recovery } = recover(disk);
+    expect(recovery.hardState.mustReach).toBe(MUST_REACH_NEVER);
+    expect(recovery.findings).toMatchObject([{ type: "damage", message: expect.stringContaining(SLOTS_NAME) }]);
+  });
+
+  it("needs no slots if the first start was interrupted before it wrote them", () => {
+    const disk = new SimulatedDisk();
+    open(disk);
+    disk.lose(SLOTS_NAME);
+    expect(recover(disk).recovery).toMatchObject({ findings: [], hardState: { mustReach: 0 } });
+  });
+
   it("truncates, resets after a snapshot, and continues over several segments", () => {
     const disk = new SimulatedDisk();
     const writer = new LogWriter(disk, { identity, segmentBytes: 4096 }, recover(disk).recovery, 0);

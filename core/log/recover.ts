@@ -1,7 +1,7 @@
 import { ok, type Result } from "#core/base";
 import type { LogEntryKind } from "./entry-records.ts";
 import { chainOf, describePlace, readSegmentHeaders, type SegmentFiles } from "./chain.ts";
-import { type Disk, type LogIdentity, type Read, segmentName } from "./disk.ts";
+import { type Disk, type LogIdentity, type Read, segmentName, SLOTS_NAME } from "./disk.ts";
 import { initialHardState, MUST_REACH_NEVER, newerHardState, type StoredHardState } from "./hard-state.ts";
 import { RECORD_HEADER_BYTES } from "./record.ts";
 import { findEntries, type RecordVisitor, scanSegment, searchEvidence } from "./scan.ts";
@@ -133,6 +133,7 @@ class LogRecovery {
     this.#checkBeginning(chain);
     chain.forEach((header, position) => this.#readSegment(header, chain[position + 1]));
     this.#checkHead(chain.at(-1));
+    this.#checkSlots();
     return this.#conclude(chain);
   }
 
@@ -344,6 +345,17 @@ class LogRecovery {
     const isLost = active > headSequence || (head === undefined && this.#files.damaged.length > 0);
     if (!isLost) return;
     this.#damage(active, 0, `${segmentName(active)} was being written and is missing or unreadable`);
+    this.#isExtentUnknown = true;
+  }
+
+  /**
+   * The slots are on disk before the first entry is written. If their file is missing, as in an incomplete copy of the
+   * folder, nothing shows whether the newest segments are missing too.
+   */
+  #checkSlots(): void {
+    if (this.#highestSeen === 0 || this.#disk.size(SLOTS_NAME) !== undefined) return;
+    const { sequence, offset } = this.#end;
+    this.#damage(sequence, offset, `${SLOTS_NAME} is missing, so the newest segments may be missing too`);
     this.#isExtentUnknown = true;
   }
 
