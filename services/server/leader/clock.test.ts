@@ -210,3 +210,15 @@ test("a rollout does not fail at its progress deadline until nodes could report 
   await pass(server, 15_000);
   expect(statusOf(server)).toBe("failed");
 });
+
+test("the leader logs once that its log has stalled, and once that it works again", async () => {
+  const server = await region(0);
+  server.writeWaitMs = 6000;
+  await pass(server, 2000);
+  server.writeWaitMs = 0;
+  await pass(server, 2000);
+  expect(server.logged.filter((message) => message.includes("Raft log"))).toEqual([
+    "the Raft log has not completed a write for 5 s, so all changes wait",
+    "the Raft log completes writes again",
+  ]);
+});

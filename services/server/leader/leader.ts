@@ -36,14 +36,13 @@ import type { ChangeSet } from "#core/store";
 import { AbsenceDates, STEP_MAX_MS } from "./absence-dates.ts";
 import { collectGarbage, forcedGarbageRules, type GarbagePorts } from "./collect-garbage.ts";
 import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
+import { LogStall } from "./log-stall.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
 import type { SilenceWitness } from "./silence-witness.ts";
 
 const TICK_MS = 250;
 /** If a tick is later than this, the process was suspended or overloaded, and could not receive heartbeats. */
 const PAUSE_MS = 1000;
-/** If a write has waited for longer than this, the log has stalled, and the reports of nodes do not reach the state. */
-const STALL_MS = 5000;
 /** The pause before the leader tries again to mark a node as down, if that could not be written. */
 const LOSE_AGAIN_MS = 5000;
 /** The maximum time that one tick spends on silent nodes. Each such node needs an evaluation for each of its jobs. */
@@ -146,6 +145,7 @@ class Duties {
   readonly #drainer: Drainer;
   readonly #ports: LeaderPorts;
   readonly #options: LeaderOptions;
+  readonly #stall = new LogStall();
   #timer: TimerHandle | undefined;
   #lastTickMs: number;
   #nextGarbageMs: number;
@@ -297,7 +297,7 @@ class Duties {
     const lateMs = nowMs - this.#lastTickMs - TICK_MS;
     this.#lastTickMs = nowMs;
     if (lateMs > PAUSE_MS) this.#excusePause(lateMs);
-    if (lateMs > PAUSE_MS || this.#ports.writeWaitMs() > STALL_MS) this.#postponeDeadlines();
+    if (this.#stall.check(this.#ports) || lateMs > PAUSE_MS) this.#postponeDeadlines();
     this.#writeAgain();
     this.#failExhausted(this.broker.tick(nowMs).exhausted);
     void this.absenceDates.correct();
