@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { HttpTransport } from "./http-transport.ts";
 
 const sockets = new Set<Socket>();
@@ -39,6 +39,24 @@ test("a write that gets no answer warns that it may still take effect", async ()
   const answer = await transport.send({ method: "PUT", path: "/v1/job/mail/dispatch" });
   expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("may still take effect") as string } });
 });
+
+const HALF_AN_ANSWER = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf";
+
+test.each([
+  ["PUT", "", /socket hang up.*may still take effect.*uses TLS/],
+  ["PUT", HALF_AN_ANSWER, /the answer broke off.*may still take effect/],
+  ["GET", HALF_AN_ANSWER, /the answer broke off.*has stopped or lost its connection/],
+] as const)(
+  "a %s request to an agent that dies after sending %j says what is uncertain",
+  async (method, sent, said) => {
+    const dying = createServer((socket) => socket.once("data", () => socket.end(sent))).listen(0, "127.0.0.1");
+    onTestFinished(() => void dying.close());
+    await once(dying, "listening");
+    const address = `http://127.0.0.1:${(dying.address() as AddressInfo).port}`;
+    const answer = await new HttpTransport({ address, token: "" }).send({ method, path: "/v1/job/mail/dispatch" });
+    expect(answer.ok ? "" : `${answer.failure.message} ${answer.failure.hint}`).toMatch(said);
+  },
+);
 
 test("a request that follows a log waits until it is aborted", async () => {
   const controller = new AbortController();

@@ -184,10 +184,11 @@ export class HttpTransport implements ApiTransport {
     const method = request.method.charAt(0) + request.method.slice(1).toLowerCase();
     const host = URL.canParse(this.#address) ? new URL(this.#address).host : this.#address;
     const refused = (error as NodeJS.ErrnoException).code === "ECONNREFUSED";
-    const cause = refused ? `dial tcp ${host}: connect: connection refused` : error.message;
+    const reason = hasBrokenOff(error) ? "the answer broke off" : error.message;
+    const cause = refused ? `dial tcp ${host}: connect: connection refused` : reason;
     return err("unavailable", `${method} "${this.#address}${request.path}": ${cause}`, {
       cause: failureOf(error),
-      hint: mayHaveArrived(request, error) ? UNCERTAIN_HINT : hintFor(error, this.#address),
+      hint: uncertainHint(request, error, this.#address) ?? hintFor(error, this.#address),
     });
   }
 }
@@ -195,9 +196,18 @@ export class HttpTransport implements ApiTransport {
 const UNCERTAIN_HINT =
   "the request may still take effect: check that before you repeat it, and look at the log of the agent";
 
-/** Whether a request that changes something was sent, and only its answer is missing. */
-function mayHaveArrived({ method }: ApiRequest, error: Error): boolean {
-  return method !== "GET" && error instanceof SilentAgent && error.isConnected;
+/** Returns a warning if a request that changes something may have arrived, so that only its answer is missing. */
+function uncertainHint({ method }: ApiRequest, error: NodeJS.ErrnoException, address: string): string | undefined {
+  if (method === "GET") return undefined;
+  if (hasBrokenOff(error) || (error instanceof SilentAgent && error.isConnected)) return UNCERTAIN_HINT;
+  if (error.code !== "ECONNRESET") return undefined;
+  // An agent that dies resets the connection, and so does one that expects TLS or a client certificate.
+  return [UNCERTAIN_HINT, tlsHint(error, address)].filter(Boolean).join("; ");
+}
+
+/** Whether the connection ended in the middle of an answer. Node tells this from other resets only by the message. */
+function hasBrokenOff({ message }: Error): boolean {
+  return message === "aborted";
 }
 
 function hintFor(error: Error, address: string): string | undefined {
@@ -211,6 +221,8 @@ function hintFor(error: Error, address: string): string | undefined {
     return "this port does not speak HTTP and may be the RPC port; -address needs the HTTP port, 4646 by default";
   if (error instanceof SilentAgent)
     return "the agent may be stopped or overloaded: look at its log, or name another one with -address";
+  if (hasBrokenOff(error))
+    return "the agent, or the node that it was reading from, has stopped or lost its connection; try again";
   return tlsHint(error, address);
 }
 

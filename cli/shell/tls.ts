@@ -26,8 +26,6 @@ export function tlsHint({ code = "", message }: NodeJS.ErrnoException, address: 
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return "give one of the certificate's names with -tls-server-name or DROVER_TLS_SERVER_NAME";
   if (code === "CERT_HAS_EXPIRED") return "replace the agent's certificate, and send SIGHUP to the agent";
-  // Node uses this message when an answer breaks off. The agent had then understood the request.
-  if (message === "aborted") return undefined;
   if (code !== "ECONNRESET" && !message.includes(" alert ")) return undefined;
   if (address.startsWith("https:"))
     return "the agent may require a client certificate signed by its CA: set -client-cert and -client-key";
