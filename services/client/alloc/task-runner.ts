@@ -32,7 +32,10 @@ const TASK_IS_OVER = new DOMException("The task is ending", "AbortError");
 
 const RECOVER_EVERY_MS = 1_000;
 const KILL_EVERY_MS = 1_000;
-const NO_ROOM = { message: "the disk of the node has no room to record that the task runs", recoverable: true };
+const NO_ROOM = {
+  message: "the node cannot record that the task runs; its disk may be full, and the agent's log has the reason",
+  recoverable: true,
+};
 
 /** The parts of an allocation's runner that its tasks use. */
 export interface TaskHost {

@@ -117,7 +117,7 @@ test.runIf(isRoot)("an allocation that cannot be stored does not start before th
   servers.place(allocationOf(ID, { ...job, taskGroups: [...(job.taskGroups ?? []), other] }));
   await eventually(
     "the start is refused",
-    () => existsSync(join(folder, "runs")) || JSON.stringify(servers.updates.get(ID))?.includes("has no room"),
+    () => existsSync(join(folder, "runs")) || JSON.stringify(servers.updates.get(ID))?.includes("cannot record"),
   );
   await crash();
   free();
