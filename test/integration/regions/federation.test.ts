@@ -206,6 +206,9 @@ test("commands show all regions", async () => {
   await until("both regions have logs", async () =>
     merged.test((await eu.run("job logs", "-all-regions", "greeter")).out),
   );
+  await until("the node in ap has reported the start", async () =>
+    (await ap.call<AllocRow[]>("/v1/job/greeter/allocations")).some((row) => row.ClientStatus === "running"),
+  );
   const [job, nodes] = await Promise.all([
     eu.run("job status", "-all-regions", "-evals", "greet"),
     eu.run("node status", "-region", "*", "-t", "{{range .Regions}}{{.Region}}={{len .Data}} {{end}}"),
