@@ -97,6 +97,27 @@ test.each([
   expect(written.join("")).toContain("The contact with the node of 1 of 1 allocation was lost");
 });
 
+describe("an allocation that the servers stop, as a drain does,", () => {
+  const pending = empty(AllocListStub, { id: "a", createIndex: 9, desiredStatus: "run", clientStatus: "pending" });
+  const stopped = { ...pending, desiredStatus: "stop", desiredDescription: "alloc is being migrated" };
+
+  test.each([[[stopped]], [[pending, stopped]], [[pending, { ...stopped, clientStatus: "complete" }]]])(
+    "fails the command if it has not run yet (%#)",
+    async (states) => {
+      const { context, written } = contextOf(states.map((alloc) => ok([alloc])));
+      expect(await monitorEvaluation(context, "e", false)).toBe(1);
+      expect(written.join("")).toMatch(/1 of 1 allocation was stopped while starting: alloc is being migrated/);
+    },
+  );
+
+  test("does not fail the command if it had finished before", async () => {
+    const other = { ...pending, id: "b", clientStatus: "running" };
+    const states = [pending, { ...pending, clientStatus: "complete" }, { ...stopped, clientStatus: "complete" }];
+    const { context } = contextOf(states.map((alloc) => ok([alloc, other])));
+    expect(await monitorEvaluation(context, "e", false)).toBe(0);
+  });
+});
+
 describe("allocations that wait for their predecessors", () => {
   const checkThatIs = (status: Evaluation["status"]) =>
     ok([empty(Evaluation, { triggeredBy: "max-disconnect-timeout", previousEval: "e", status })]);

@@ -50,6 +50,8 @@ class Monitor {
   readonly #show: (id: string) => string;
   readonly #verbose: boolean;
   readonly #seen = new Map<string, Seen>();
+  /** The ids of the allocations that were still starting when the servers last wanted them to run. */
+  readonly #starting = new Set<string>();
   #status = "pending";
   /** The index at which the evaluation was created. Allocations with a lower index existed before it. */
   #createIndex = 0;
@@ -137,11 +139,21 @@ class Monitor {
   async #readAllocations(): Promise<Result<readonly AllocListStub[]>> {
     const allocs = await untilAnswered(this.#context, () => this.#listAllocations());
     if (!allocs.ok) return allocs;
-    for (const alloc of allocs.value) this.#allocation(alloc);
+    for (const alloc of allocs.value) {
+      this.#allocation(alloc);
+      this.#noteStart(alloc);
+    }
     // A failed or lost allocation that was replaced in the meantime still counts as a failure of this evaluation.
-    const counts = ({ desiredStatus, clientStatus }: AllocListStub): boolean =>
-      desiredStatus === "run" || clientStatus === "failed" || clientStatus === "lost";
+    const counts = ({ id, desiredStatus, clientStatus }: AllocListStub): boolean =>
+      desiredStatus === "run" || clientStatus === "failed" || clientStatus === "lost" || this.#starting.has(id);
     return ok(allocs.value.filter(counts));
+  }
+
+  #noteStart(alloc: AllocListStub): void {
+    const { id, desiredStatus, clientStatus, createIndex } = alloc;
+    if (createIndex < this.#createIndex || (desiredStatus !== "run" && clientStatus !== "pending")) return;
+    if (desiredStatus === "run" && this.#isSettled(alloc)) this.#starting.delete(id);
+    else this.#starting.add(id);
   }
 
   async #listAllocations(): Promise<Result<readonly AllocListStub[]>> {
@@ -151,7 +163,7 @@ class Monitor {
     return all.ok ? ok(all.value.filter(({ createIndex }) => createIndex > this.#createIndex)) : all;
   }
 
-  /** Waits until it is clear whether the tasks work. If an allocation fails or is lost, the command fails. */
+  /** Waits until it is clear whether the tasks work. The command fails if an allocation fails, is lost or is stopped. */
   async #settle(placed: Result<readonly AllocListStub[]>): Promise<number> {
     const deadlineMs = this.#context.nowMs() + SETTLE_MS_MAX;
     let read = placed;
@@ -164,12 +176,17 @@ class Monitor {
     const allocs = read.value;
     const failed = allocs.filter((alloc) => alloc.clientStatus === "failed");
     const lost = allocs.filter(({ clientStatus }) => clientStatus === "lost" || clientStatus === "unknown");
+    const stopped = allocs.filter(
+      ({ desiredStatus, clientStatus }) =>
+        desiredStatus !== "run" && !["failed", "lost", "unknown"].includes(clientStatus),
+    );
     const late = allocs.filter((alloc) => !this.#isSettled(alloc));
     if (failed.length > 0) this.#reportFailed(failed, allocs.length);
     if (lost.length > 0) this.#reportLost(lost, allocs.length);
+    if (stopped.length > 0) this.#reportStopped(stopped, allocs.length);
     if (late.length > 0)
       this.#title(`${late.length} of ${allocs.length} allocations do not run after ${SETTLE_MS_MAX / 1000} s`);
-    return failed.length + lost.length + late.length > 0 ? EXIT_FAILED : 0;
+    return failed.length + lost.length + stopped.length + late.length > 0 ? EXIT_FAILED : 0;
   }
 
   #interrupted(): number {
@@ -177,7 +194,8 @@ class Monitor {
     return EXIT_FAILED;
   }
 
-  #isSettled({ id, clientStatus, taskStates }: AllocListStub): boolean {
+  #isSettled({ id, desiredStatus, clientStatus, taskStates }: AllocListStub): boolean {
+    if (desiredStatus !== "run") return true;
     if (clientStatus === "pending") return false;
     if (clientStatus !== "running") return true;
     const isWaiting = Object.values(taskStates ?? {}).some(
@@ -197,6 +215,13 @@ class Monitor {
   #reportLost(lost: readonly AllocListStub[], total: number): void {
     const { jobId } = lost[0] as AllocListStub;
     this.#title(`The contact with the node of ${lost.length} of ${total} allocation${total === 1 ? "" : "s"} was lost`);
+    hint(this.#context, `\`drover job status ${jobId}\` shows whether other allocations have taken over`);
+  }
+
+  #reportStopped(stopped: readonly AllocListStub[], total: number): void {
+    const { jobId, desiredDescription } = stopped[0] as AllocListStub;
+    const subject = `${stopped.length} of ${total} allocation${total === 1 ? " was" : "s were"}`;
+    this.#title(`${subject} stopped while starting: ${desiredDescription}`);
     hint(this.#context, `\`drover job status ${jobId}\` shows whether other allocations have taken over`);
   }
 
