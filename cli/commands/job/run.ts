@@ -18,7 +18,7 @@ import { followChange } from "./follow-change.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
 import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { latestDeployment } from "./latest-deployment.ts";
-import { EXIT_NOT_PLACED } from "./monitor.ts";
+import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
 import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
@@ -108,7 +108,7 @@ async function register(context: Context, read: ReadJob, checkIndex: CheckIndex 
  * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
  * Nomad expect exit code 0 here.
  */
-async function confirmRunning(context: Context, job: JobDraft, evalIndex: number): Promise<number> {
+export async function confirmRunning(context: Context, job: JobDraft, evalIndex: number): Promise<number> {
   if (context.program === product.compatibleName) return 0;
   const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
   const allocs = await untilAnswered(context, () =>
@@ -123,7 +123,12 @@ async function confirmRunning(context: Context, job: JobDraft, evalIndex: number
   // Registering a job again without a change leaves its failed allocations as they are.
   const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
   if (failed.length === 0)
-    return (await explainFailedDeployment(context, id, namespace)) || reportRetry(context, wanted);
+    return (
+      (await explainFailedDeployment(context, id, namespace)) ||
+      reportRetry(context, wanted) ||
+      reportUnknown(context, wanted) ||
+      followPending(context, wanted, evalIndex)
+    );
   const ids = failed.map((alloc) => shortId(alloc.id)).join(", ");
   const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
@@ -143,11 +148,37 @@ function hintAtFinished(context: Context, allocs: readonly AllocListStub[], eval
 
 /** Reports an error if a task is between two attempts. Older versions do not count, since they are being replaced. */
 function reportRetry(context: Context, allocs: readonly AllocListStub[]): number {
-  const newest = allocs.reduce((version, { jobVersion }) => Math.max(version, jobVersion), 0);
-  const [retry] = allocs
-    .filter(({ jobVersion, clientStatus }) => jobVersion === newest && ["pending", "running"].includes(clientStatus))
+  const [retry] = ofNewestVersion(allocs)
+    .filter(({ clientStatus }) => ["pending", "running"].includes(clientStatus))
     .flatMap((alloc) => explainRetry(alloc, context.program, shortId) ?? []);
   return retry ? fail(context, "", err("invalid", retry.reason, { hint: retry.hint }).failure) : 0;
+}
+
+/** Reports an error if allocations are out of reach, and nothing runs in their place. */
+function reportUnknown(context: Context, allocs: readonly AllocListStub[]): number {
+  const unknown = allocs.filter(
+    // A system job is meant to run only on the nodes that are ready.
+    ({ jobType, clientStatus, nextAllocation }) =>
+      clientStatus === "unknown" && nextAllocation === "" && !jobType.startsWith("sys"),
+  );
+  if (unknown.length === 0) return 0;
+  const ids = unknown.map((alloc) => shortId(alloc.id)).join(", ");
+  const message = `The job is registered, but these allocations may not run, because their nodes are disconnected: ${ids}`;
+  const hint = "bring the nodes back, or replace an allocation with `drover alloc stop`";
+  return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Waits for allocations that an earlier command has placed, but that have not started yet. */
+async function followPending(context: Context, allocs: readonly AllocListStub[], evalIndex: number): Promise<number> {
+  const pending = ofNewestVersion(allocs).find(
+    ({ clientStatus, createIndex }) => clientStatus === "pending" && createIndex < evalIndex,
+  );
+  return pending ? monitorEvaluation(context, pending.evalId, context.flags.bool("verbose")) : 0;
+}
+
+function ofNewestVersion(allocs: readonly AllocListStub[]): AllocListStub[] {
+  const newest = allocs.reduce((version, { jobVersion }) => Math.max(version, jobVersion), 0);
+  return allocs.filter(({ jobVersion }) => jobVersion === newest);
 }
 
 function explainNowhere(context: Context, id: string, namespace: string): number {
