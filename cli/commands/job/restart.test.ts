@@ -80,3 +80,32 @@ test("the command does not wait for the tasks of an allocation that was stopped 
   expect(await command.run(context as unknown as Context)).toBe(1);
   expect(errors).toEqual([expect.stringContaining("it has ended before its tasks ran again")]);
 });
+
+test("the command fails if it had to leave out an allocation on a disconnected node", async () => {
+  const listed = (["running", "unknown"] as const).map((clientStatus) =>
+    empty(AllocListStub, { id: clientStatus, desiredStatus: "run", clientStatus }),
+  );
+  let restarts = 0;
+  const written: string[] = [];
+  const write = (text: string): void => void written.push(text);
+  const context = {
+    args: ["web"],
+    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
+    io: { out: write, err: write },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(),
+    api: {
+      list: (endpoint: string) =>
+        Promise.resolve(ok(endpoint === "jobs.list" ? [empty(JobListStub, { id: "web" })] : listed)),
+      call: () => Promise.resolve(ok(restarts++)),
+      read: () =>
+        Promise.resolve(
+          ok(empty(Allocation, { taskStates: { main: empty(TaskState, { state: "running", restarts }) } })),
+        ),
+    },
+  };
+  expect(await command.run(context as unknown as Context)).toBe(1);
+  expect(restarts).toBe(1);
+  expect(written.join("")).toContain('allocation "unknown": its node is disconnected');
+});

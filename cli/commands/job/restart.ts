@@ -1,5 +1,5 @@
 import { err, ok, product, type Result, shortId } from "#core/base";
-import { Allocation, AllocListStub } from "#core/model";
+import { Allocation, AllocListStub, type ClientStatus } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswered } from "#cli/shell";
@@ -64,17 +64,26 @@ async function run(context: Context): Promise<number> {
   if (!listed.ok) return fail(context, "Error retrieving job allocations: ", listed.failure);
   const chosen = chooseAllocations(listed.value, options.value);
   if (!chosen.ok) return fail(context, "", chosen.failure);
-  return new Restart(context, options.value).run(chosen.value);
+  const unreachable =
+    context.program === product.compatibleName ? [] : matching(listed.value, "unknown", options.value);
+  return new Restart(context, options.value).run(chosen.value, unreachable);
 }
 
-function chooseAllocations(all: readonly AllocListStub[], { groups, tasks }: RestartOptions): Result<AllocListStub[]> {
-  const running = all.filter(
-    ({ clientStatus, desiredStatus }) => clientStatus === "running" && desiredStatus === "run",
-  );
-  const chosen = running
+function matching(
+  all: readonly AllocListStub[],
+  status: ClientStatus,
+  { groups, tasks }: RestartOptions,
+): AllocListStub[] {
+  return all
+    .filter(({ clientStatus, desiredStatus }) => clientStatus === status && desiredStatus === "run")
     .filter(({ taskGroup }) => groups.length === 0 || groups.includes(taskGroup))
     .filter(({ taskStates }) => tasks.length === 0 || tasks.some((task) => taskStates?.[task] !== undefined));
+}
+
+function chooseAllocations(all: readonly AllocListStub[], options: RestartOptions): Result<AllocListStub[]> {
+  const chosen = matching(all, "running", options);
   if (chosen.length > 0) return ok(chosen);
+  const { groups, tasks } = options;
   const filter = [...groups.map((name) => `group ${name}`), ...tasks.map((name) => `task ${name}`)].join(", ");
   const message = filter === "" ? "No running allocations" : `No running allocations match ${filter}`;
   return err("not_found", message, { hint: "`drover job status` shows the allocations of the job" });
@@ -90,9 +99,12 @@ class Restart {
     this.#options = options;
   }
 
-  async run(allocs: readonly AllocListStub[]): Promise<number> {
+  /** The tasks of `unreachable` allocations may return with their nodes, so the restart is incomplete without them. */
+  async run(allocs: readonly AllocListStub[], unreachable: readonly AllocListStub[]): Promise<number> {
     const size = this.#options.batchSize(allocs.length);
-    let hasFailed = false;
+    let hasFailed = unreachable.length > 0;
+    for (const { id } of unreachable)
+      this.#context.io.err(`Cannot restart allocation ${JSON.stringify(this.#show(id))}: its node is disconnected\n`);
     this.#say(`Restarting ${allocs.length} allocation${allocs.length === 1 ? "" : "s"}`);
     for (let at = 0; at < allocs.length; at += size) {
       if (at > 0 && !(await this.#mayContinue())) return 1;
