@@ -49,3 +49,19 @@ test("the monitor does not claim that lost allocations have stopped", async () =
   expect(written.join("")).toContain("its tasks may still run");
   expect(written.join("")).not.toContain("have stopped");
 });
+
+test("the monitor does not claim that tasks have stopped on a node that was down before the drain", async () => {
+  const written: string[] = [];
+  const context = {
+    io: { out: (text: string) => written.push(text) },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    api: {
+      read: () => Promise.resolve(ok(empty(Node, { status: "down" }))),
+      list: () => Promise.resolve(ok([empty(Allocation, { id: "a", clientStatus: "lost" })])),
+    },
+  };
+  await monitorDrain(context as unknown as Context, "n", "drain strategy set");
+  expect(written.join("")).toContain("its tasks may still run");
+  expect(written.join("")).not.toContain("have stopped");
+});

@@ -1,5 +1,5 @@
 import { product } from "#core/base";
-import { Allocation, type ClientStatus, hasEnded, Node } from "#core/model";
+import { Allocation, type ClientStatus, hasEnded, isSilent, Node } from "#core/model";
 import { timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 
@@ -94,14 +94,15 @@ class DrainMonitor {
     );
   }
 
-  #finish({ lastDrain }: Node): number {
+  #finish({ lastDrain, status }: Node): number {
     if (lastDrain?.status === "canceled") {
       this.#line(`Drain canceled for node ${this.#nodeId}`);
       return 1;
     }
     const statuses = Array.from(this.#seen.values(), ({ clientStatus }) => clientStatus);
     const node = JSON.stringify(this.#nodeId);
-    if (statuses.includes("lost")) this.#line(`The contact with node ${node} was lost, so its tasks may still run`);
+    if (isSilent(status) || statuses.includes("lost"))
+      this.#line(`The contact with node ${node} was lost, so its tasks may still run`);
     else if (statuses.every(hasEnded)) this.#line(`All allocations on node ${node} have stopped`);
     this.#line(`Drain complete for node ${this.#nodeId}`);
     return 0;
