@@ -3,6 +3,7 @@ import { Job, JobRegisterResponse, JobSubmission } from "#core/model";
 import { encodeJson, encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
+import { confirmRunning } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
@@ -51,7 +52,8 @@ async function run(context: Context): Promise<number> {
     else if (next !== undefined) io.out(`Approximate next launch time: ${next}\n`);
     return 0;
   }
-  return followChange(context, job, answer.value);
+  const code = await followChange(context, job, answer.value);
+  return code === 0 && rolloutId === "" ? confirmRunning(context, job, answer.value.evalCreateIndex) : code;
 }
 
 /**

@@ -163,6 +163,9 @@ test("a system job that no node may run is not reported as a success", async () 
   writeFileSync(join(folder, "job.hcl"), text);
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
   expect([code, out]).toEqual([2, expect.stringContaining('No node may run the job "everywhere"')]);
+  await cli(agent.address, "job", "stop", "everywhere");
+  const started = await cli(agent.address, "job", "start", "everywhere");
+  expect([started.code, started.out]).toEqual([2, expect.stringContaining("No node may run")]);
 });
 
 test("the error for a task that never started does not point to its logs", async () => {

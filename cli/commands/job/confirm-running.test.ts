@@ -4,7 +4,7 @@ import { canonicalise } from "#core/jobspec";
 import { AllocListStub, Evaluation, Job } from "#core/model";
 import { empty, emptyDraft } from "#core/schema";
 import type { Context } from "#cli/shell";
-import { confirmRunning } from "./run.ts";
+import { confirmRunning } from "./confirm-running.ts";
 
 /** Registers an unchanged job whose allocations are `before`, and become `later` while the command follows them. */
 async function runAgain(before: Partial<AllocListStub>[], later = before): Promise<{ code: number; text: string }> {

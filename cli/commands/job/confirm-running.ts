@@ -1,0 +1,109 @@
+import { err, product, shortId } from "#core/base";
+import { AllocListStub, deploymentFailureText, type JobDraft } from "#core/model";
+import { type Context, fail, hint as printHint, untilAnswered } from "#cli/shell";
+import { explainRetry } from "./failed-allocation.ts";
+import { latestDeployment } from "./latest-deployment.ts";
+import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
+import { whyCommand } from "./why-hint.ts";
+
+/**
+ * Checks whether the job actually runs, and returns the exit code. This is needed because an evaluation also succeeds
+ * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
+ * Nomad expect exit code 0 here.
+ */
+export async function confirmRunning(
+  context: Context,
+  job: Pick<JobDraft, "id" | "namespace" | "type">,
+  evalIndex: number,
+): Promise<number> {
+  if (context.program === product.compatibleName) return 0;
+  const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
+  const allocs = await untilAnswered(context, () =>
+    context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } }),
+  );
+  if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
+  const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run");
+  // A system job has one instance for each node that fits, which may be none.
+  if (wanted.length === 0 && (job.type === "system" || job.type === "sysbatch"))
+    return explainNowhere(context, id, namespace);
+  if (job.type === "batch" || job.type === "sysbatch") hintAtFinished(context, wanted, evalIndex);
+  // Registering a job again without a change leaves its failed allocations as they are.
+  const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
+  if (failed.length === 0)
+    return (
+      (await explainFailedDeployment(context, id, namespace)) ||
+      reportRetry(context, wanted) ||
+      reportUnknown(context, wanted) ||
+      followPending(context, wanted, evalIndex)
+    );
+  const ids = failed.map((alloc) => shortId(alloc.id)).join(", ");
+  const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
+  const hint = "change the job to start them again; a new value in its `meta` block is enough";
+  return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Says so if all the work was done before this command. Its output would otherwise look like that of a new run. */
+function hintAtFinished(context: Context, allocs: readonly AllocListStub[], evalIndex: number): void {
+  const isFinished = (alloc: AllocListStub): boolean =>
+    alloc.clientStatus === "complete" && alloc.createIndex < evalIndex;
+  if (allocs.length > 0 && allocs.every(isFinished))
+    printHint(
+      context,
+      "nothing was started, because the job has already completed; change it to run it again, for example with a new value in its `meta` block",
+    );
+}
+
+/** Reports an error if a task is between two attempts. Older versions do not count, since they are being replaced. */
+function reportRetry(context: Context, allocs: readonly AllocListStub[]): number {
+  const [retry] = ofNewestVersion(allocs)
+    .filter(({ clientStatus }) => ["pending", "running"].includes(clientStatus))
+    .flatMap((alloc) => explainRetry(alloc, context.program, shortId) ?? []);
+  return retry ? fail(context, "", err("invalid", retry.reason, { hint: retry.hint }).failure) : 0;
+}
+
+/** Reports an error if allocations are out of reach, and nothing runs in their place. */
+function reportUnknown(context: Context, allocs: readonly AllocListStub[]): number {
+  const unknown = allocs.filter(
+    // A system job is meant to run only on the nodes that are ready.
+    ({ jobType, clientStatus, nextAllocation }) =>
+      clientStatus === "unknown" && nextAllocation === "" && !jobType.startsWith("sys"),
+  );
+  if (unknown.length === 0) return 0;
+  const ids = unknown.map((alloc) => shortId(alloc.id)).join(", ");
+  const message = `The job is registered, but these allocations may not run, because their nodes are disconnected: ${ids}`;
+  const hint = "bring the nodes back, or replace an allocation with `drover alloc stop`";
+  return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Waits for allocations that an earlier command has placed, but that have not started yet. */
+async function followPending(context: Context, allocs: readonly AllocListStub[], evalIndex: number): Promise<number> {
+  const pending = ofNewestVersion(allocs).find(
+    ({ clientStatus, createIndex }) => clientStatus === "pending" && createIndex < evalIndex,
+  );
+  return pending ? monitorEvaluation(context, pending.evalId, context.flags.bool("verbose")) : 0;
+}
+
+function ofNewestVersion(allocs: readonly AllocListStub[]): AllocListStub[] {
+  const newest = allocs.reduce((version, { jobVersion }) => Math.max(version, jobVersion), 0);
+  return allocs.filter(({ jobVersion }) => jobVersion === newest);
+}
+
+function explainNowhere(context: Context, id: string, namespace: string): number {
+  const message = `No node may run the job ${JSON.stringify(id)} now. It starts on each node that meets its constraints.`;
+  const hint = `\`${whyCommand({ id, namespace })}\` says what keeps each node from running it`;
+  fail(context, "", err("invalid", message, { hint }).failure);
+  return EXIT_NOT_PLACED;
+}
+
+/**
+ * Reports an error if the latest deployment of the job has failed. Registering an unchanged job starts no new
+ * deployment, so the rollout remains incomplete.
+ */
+async function explainFailedDeployment(context: Context, id: string, namespace: string): Promise<number> {
+  const latest = await untilAnswered(context, () => latestDeployment(context, id, namespace));
+  if (!latest.ok) return fail(context, "Error retrieving deployments: ", latest.failure);
+  if (latest.value?.status !== "failed") return 0;
+  const message = `The job has not changed, and its last deployment has failed: ${deploymentFailureText(latest.value)}`;
+  const hint = "change the job to start a new deployment; a new value in its `meta` block is enough";
+  return fail(context, "", err("invalid", message, { hint }).failure);
+}
