@@ -11,11 +11,15 @@ export interface ProcessIdentity {
 
 /**
  * All processes of a task: the members of a control group, the process group that `first` leads, or the container whose
- * processes end together with `first`.
+ * processes end together with `first`. `member` is another process of the group, through which it is found if `first` was killed.
  */
 export type ProcessSet =
   | { readonly kind: "cgroup"; readonly cgroup: string }
-  | { readonly kind: "group" | "container"; readonly first: ProcessIdentity };
+  | {
+      readonly kind: "group" | "container";
+      readonly first: ProcessIdentity;
+      readonly member?: ProcessIdentity | undefined;
+    };
 
 /** Identifies the process that has `pid` now. Returns undefined if there is none, or only a zombie. */
 export function identify(pid: number): ProcessIdentity | undefined {
@@ -26,6 +30,12 @@ export function identify(pid: number): ProcessIdentity | undefined {
 /** Whether the process is still alive, and its pid has not passed to another process. */
 export function isSame(known: ProcessIdentity): boolean {
   return identify(known.pid)?.start === known.start;
+}
+
+/** Whether the process group that `leader` has created still contains `leader` or `member`. */
+export function hasGroup(leader: ProcessIdentity, member: ProcessIdentity | undefined): boolean {
+  if (isSame(leader)) return true;
+  return member !== undefined && isSame(member) && (processStat(member.pid)?.group ?? leader.pid) === leader.pid;
 }
 
 /** The boot id is read only once, because it cannot change while this process lives. */

@@ -4,9 +4,9 @@
  */
 export { hasCapability } from "./capabilities.ts";
 export { closeInherited } from "./descriptors.ts";
-export { bootId, identify, isSame, type ProcessIdentity, type ProcessSet } from "./identity.ts";
+export { bootId, hasGroup, identify, isSame, type ProcessIdentity, type ProcessSet } from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";
-export { sendSignal, sendToGroup, signalNumber } from "./signals.ts";
+export { sendSignal, sendToGroup, sendToRecentGroup, signalNumber } from "./signals.ts";
 export { processStat, residentBytes } from "./stat.ts";
 export { trustedProgram } from "./trust.ts";
 export { findUser, groupsOf, type User } from "./users.ts";

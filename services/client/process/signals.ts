@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { err, ok, type Result } from "#core/base";
-import { isSame, type ProcessIdentity } from "./identity.ts";
+import { identify, isSame, type ProcessIdentity } from "./identity.ts";
 
 const numbers: ReadonlyMap<string, number> = new Map(Object.entries(constants.signals));
 
@@ -26,6 +26,14 @@ export function sendSignal(target: ProcessIdentity, signal: number): Result<void
 export function sendToGroup(leader: ProcessIdentity, signal: number): Result<void> {
   if (!isSame(leader)) return err("not_found", `process group ${leader.pid} has no leader`);
   return send(-leader.pid, signal);
+}
+
+/**
+ * Sends a signal to the process group of a leader that may have ended. The caller must have seen the group a moment ago,
+ * because the id of an empty group is reused in the end.
+ */
+export function sendToRecentGroup(leader: ProcessIdentity, signal: number): Result<void> {
+  return identify(leader.pid) ? sendToGroup(leader, signal) : send(-leader.pid, signal);
 }
 
 function send(pid: number, signal: number): Result<void> {

@@ -75,6 +75,8 @@ export interface RunStatus {
   readonly bundle?: string | undefined;
   /** The shell around the task. Supervisors that an older agent has started send neither this nor `access`. */
   readonly shell?: ProcessIdentity | null;
+  /** The child of the shell. Older supervisors do not send it either. */
+  readonly task?: ProcessIdentity | undefined;
   readonly access?: RunAccess | undefined;
 }
 

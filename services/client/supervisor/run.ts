@@ -7,7 +7,17 @@ import { promisify } from "node:util";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { formatCoreList } from "#core/values";
 import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
-import { bootId, identify, isSame, type ProcessIdentity, processStat, sendSignal, sendToGroup } from "#client/process";
+import {
+  bootId,
+  hasGroup,
+  identify,
+  isSame,
+  type ProcessIdentity,
+  processStat,
+  sendSignal,
+  sendToGroup,
+  sendToRecentGroup,
+} from "#client/process";
 import { appendChecked, readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
 import { type Mover, Pipe } from "./pipe.ts";
@@ -77,6 +87,8 @@ export class Run {
    * own exit status is the only source.
    */
   #awaitsShell = false;
+  /** Whether the process group of the shell existed at the latest check. */
+  #hadGroup = false;
   #lostBytes = 0;
   #quietUntilMs = 0;
 
@@ -89,7 +101,8 @@ export class Run {
 
   get status(): RunStatus {
     const { runId, cgroup, bundle, shell, access } = this.#record;
-    return { runId, pid: this.#containedTask?.pid ?? this.#pid, exit: this.#exit, cgroup, bundle, shell, access };
+    const pid = this.#containedTask?.pid ?? this.#pid;
+    return { runId, pid, exit: this.#exit, cgroup, bundle, shell, task: this.#task, access };
   }
 
   static async start(runs: string, request: RunRequest, tools: RunTools, watcher: RunWatcher): Promise<Result<Run>> {
@@ -150,6 +163,7 @@ export class Run {
     const status = readNumber(this.#places.exit) ?? this.#shellStatus;
     if (status !== undefined) void this.#end(this.#exitOf(status));
     else if (this.#isUnwatched()) void this.#end(unknownExit(this.#record.boot));
+    else if (this.#record.shell && !this.#awaitsShell) this.#hadGroup = hasGroup(this.#record.shell, this.#task);
   }
 
   signal(signal: number): Result<void> {
@@ -220,6 +234,7 @@ export class Run {
     const pid = await spawned.value.catch((cause: Error) => cause);
     if (typeof pid !== "number") return err("io", explainSpawn(request.cwd, pid), { cause: pid });
     this.#awaitsShell = true;
+    this.#hadGroup = true;
     this.#record = { ...this.#record, shell: identify(pid) ?? null };
     for (const path of [this.#places.record, this.#places.copy])
       appendChecked(path, RECORD_VERSIONS.current, this.#record);
@@ -350,7 +365,7 @@ export class Run {
     const { shell, cgroup, bundle } = this.#record;
     this.#isEnding = true;
     this.#closePipes();
-    if (shell) sendToGroup(shell, SIGKILL);
+    if (shell) (this.#hadGroup ? sendToRecentGroup : sendToGroup)(shell, SIGKILL);
     if (cgroup !== undefined && !(await removeCgroup(cgroup)))
       process.stderr.write(`some processes of the control group ${cgroup} cannot be killed\n`);
     if (bundle === undefined) return;

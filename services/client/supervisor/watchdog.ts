@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { cgroupMembers, removeCgroup } from "#client/cgroup";
-import { isSame, type ProcessSet, sendSignal, sendToGroup } from "#client/process";
+import { hasGroup, type ProcessSet, sendSignal, sendToRecentGroup } from "#client/process";
 
 const { SIGKILL } = constants.signals;
 
@@ -43,11 +43,13 @@ export class Watchdog {
 }
 
 function isAlive(processes: ProcessSet): boolean {
-  return processes.kind === "cgroup" ? cgroupMembers(processes.cgroup).length > 0 : isSame(processes.first);
+  return processes.kind === "cgroup"
+    ? cgroupMembers(processes.cgroup).length > 0
+    : hasGroup(processes.first, processes.member);
 }
 
 function kill(processes: ProcessSet): void {
   if (processes.kind === "cgroup") void removeCgroup(processes.cgroup);
-  else if (processes.kind === "group") sendToGroup(processes.first, SIGKILL);
-  else sendSignal(processes.first, SIGKILL);
+  else if (processes.kind === "container") sendSignal(processes.first, SIGKILL);
+  else if (isAlive(processes)) sendToRecentGroup(processes.first, SIGKILL);
 }

@@ -205,6 +205,15 @@ test("a task continues if its shell is killed, and its exit is reported as unkno
   expect(await exitOf("lost")).toMatchObject({ code: -1, unknownCause: expect.stringContaining("lost") as string });
 });
 
+test("the children of a task end with it even if its shell was killed", async () => {
+  const task = await start("parent", "sleep 100 & echo $! >child; wait");
+  const path = join(directory, "child");
+  const child = await eventually("it runs", () => existsSync(path) && identify(Number(readFileSync(path, "utf8"))));
+  for (const pid of [(await listed())[0]!.shell!.pid, task.pid]) process.kill(pid, "SIGKILL");
+  await exitOf("parent");
+  await eventually("the child has ended", () => !isSame(child));
+});
+
 test("a run without a record is reported as lost", async () => {
   const task = await start("wiped", "exec sleep 100");
   const { runs } = supervisorPlaces(join(directory, "supervisor"));
@@ -249,7 +258,7 @@ test.runIf(process.platform === "linux")("a supervisor that cannot open files le
   // The supervisor checks its runs twice a second.
   await sleep(1500);
   limitFiles(256);
-  expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid, shell: expect.any(Object) as object }]);
+  expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid, task, shell: expect.any(Object) as object }]);
   expect(isSame(task)).toBe(true);
 });
 

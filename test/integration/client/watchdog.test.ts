@@ -78,10 +78,13 @@ test("the watchdog keeps the processes of a run that the next agent has not reco
   const startGroup = async (runId: string, deadlineMs: number) => {
     const path = join(dirname(directory), runId);
     const shell = spawn("sh", ["-c", 'sleep 60 & echo $! >"$0"; wait', path], { detached: true, stdio: "ignore" });
-    const processes = { kind: "group", first: identify(shell.pid!)! } as const;
-    return { run: { runId, deadlineMs, processes }, child: await processIn(path) };
+    const child = await processIn(path);
+    const processes = { kind: "group", first: identify(shell.pid!)!, member: child } as const;
+    return { run: { runId, deadlineMs, processes }, child };
   };
   const [overdue, kept] = await Promise.all([startGroup("overdue", 0), startGroup("kept", uptime() * 1000 + 600_000)]);
+  // The task of the second run has lost its shell.
+  process.kill(kept.run.processes.first.pid, "SIGKILL");
   const first = guard([overdue.run, kept.run]);
   await eventually("the overdue run was killed", () => !isSame(overdue.child));
   first.close();

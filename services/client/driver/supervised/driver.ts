@@ -82,9 +82,9 @@ export abstract class SupervisedDriver implements Driver {
   }
 
   processesOf(runId: string): ProcessSet | undefined {
-    const { cgroup, shell } = this.#runs.get(runId) ?? {};
+    const { cgroup, shell, task } = this.#runs.get(runId) ?? {};
     if (cgroup !== undefined) return { kind: "cgroup", cgroup };
-    return shell ? { kind: "group", first: shell } : undefined;
+    return shell ? { kind: "group", first: shell, member: task } : undefined;
   }
 
   /** Sends a signal to a run. If this system does not know the name of the signal, SIGINT is sent, as in Nomad. */
