@@ -1,10 +1,11 @@
 /**
  * The main program of the watchdog, started as `node watchdog-main.js DIRECTORY`. It is not part of the supervisor, because
  * the supervisor writes the output of tasks and therefore blocks when the disk stalls. It exits by itself when it has no agent
- * and nothing to guard.
+ * and nothing to guard, or when another watchdog has taken its place.
  */
-import { mkdirSync, rmSync, write } from "node:fs";
-import { createServer, type Socket } from "node:net";
+import { mkdirSync, rmSync, statSync, write } from "node:fs";
+import { stat } from "node:fs/promises";
+import { createConnection, createServer, type Socket } from "node:net";
 import { uptime } from "node:os";
 import { dirname } from "node:path";
 import { createInterface } from "node:readline";
@@ -31,6 +32,8 @@ mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
 assert(isPrivate(dirname(path)), `${dirname(path)} is open to other users`);
 rmSync(path, { force: true });
 createServer(accept).listen(path);
+const ownSocket = statSync(path);
+void watchForSuccessor();
 // If this process was suspended, a renewal may be waiting. Timers fire before input is read, and immediates after it.
 setInterval(() => setImmediate(check), CHECK_EVERY_MS);
 
@@ -40,6 +43,17 @@ function accept(socket: Socket): void {
     .on("error", () => socket.destroy())
     // An agent that dies while it writes leaves an incomplete line.
     .on("line", (line) => socket.readableEnded || watchdog.guard(JSON.parse(line) as GuardedRun[]));
+}
+
+/**
+ * Exits once another watchdog answers at the path of the socket. An agent starts one if the socket was deleted. Nobody
+ * renews the deadlines of this process then, so it would kill healthy tasks.
+ */
+async function watchForSuccessor(): Promise<void> {
+  const found = agents.size === 0 ? await stat(path).catch(() => undefined) : undefined;
+  if (found && (found.ino !== ownSocket.ino || found.dev !== ownSocket.dev))
+    createConnection(path, () => process.exit(0)).on("error", () => {});
+  setTimeout(() => void watchForSuccessor(), CHECK_EVERY_MS);
 }
 
 function check(): void {

@@ -1,5 +1,6 @@
 /** These tests check that `stop_on_client_after` holds while no agent can act. */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
@@ -94,4 +95,34 @@ test("the watchdog keeps the processes of a run that the next agent has not reco
   second.close();
   const socket = supervisorPlaces(directory).watchdogSocket;
   await eventually("the watchdog has exited", () => !readFileSync("/proc/net/unix", "utf8").includes(socket));
+});
+
+test("a watchdog whose socket was deleted leaves its runs to the one that the next agent starts", async () => {
+  const directory = join(dirname(config.stateDirectory), "deleted");
+  const socket = supervisorPlaces(directory).watchdogSocket;
+  const sockets = () =>
+    readFileSync("/proc/net/unix", "utf8")
+      .split("\n")
+      .filter((line) => line.endsWith(socket));
+  const task = spawn("sleep", ["100"], { detached: true, stdio: "ignore" });
+  onTestFinished(() => void task.kill());
+  const processes = { kind: "group", first: identify(task.pid!)! } as const;
+  const guard = async (): Promise<WatchdogLink> => {
+    const link = new WatchdogLink(directory, realTimers, new MemoryLogger());
+    onTestFinished(() => link.close());
+    const marker = spawn("sleep", ["100"], { detached: true, stdio: "ignore" });
+    link.guard([
+      { runId: "kept", deadlineMs: uptime() * 1000 + 600_000, processes },
+      { runId: "marker", deadlineMs: 0, processes: { kind: "group", first: identify(marker.pid!)! } },
+    ]);
+    await once(marker, "exit");
+    return link;
+  };
+  (await guard()).close();
+  await eventually("only the listening socket is left", () => sockets().length === 1);
+  const [old] = sockets();
+  rmSync(socket);
+  await guard();
+  await eventually("the old watchdog has exited", () => !sockets().includes(old!));
+  expect(isSame(processes.first)).toBe(true);
 });
