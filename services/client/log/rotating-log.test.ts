@@ -55,6 +55,15 @@ test("the files contain the last bytes that were written, even if the log was re
   );
 });
 
+test("output continues in the next file if the current one was deleted", () => {
+  const log = new RotatingLog(rules(3, 16));
+  log.write(Buffer.from("before"));
+  rmSync(join(folder, "t.stdout.0"));
+  log.write(Buffer.from("after"));
+  log.close();
+  expect([logIndexes(folder, "t.stdout"), content()]).toEqual([[1], "after"]);
+});
+
 test("files are ordered by number, and files with other names are ignored", () => {
   for (const name of ["t.stdout.10", "t.stdout.9", "t.stdout.x", "t.stdout.01", "t.stderr.3", "t.stdout.0.gz"])
     writeFileSync(join(folder, name), "");

@@ -97,12 +97,12 @@ export class RotatingLog {
     this.#folder = undefined;
   }
 
-  /** Returns the position for the next byte. Begins a new file if the current one is full. */
+  /** Returns the position for the next byte. Begins a new file if the current one is full or was deleted. */
   #end(): number {
     for (let rotations = 0; ; rotations++) {
       this.open();
-      const sizeBytes = fstatSync(this.#descriptor as number).size;
-      if (sizeBytes < this.#rules.maxFileSizeBytes) return sizeBytes;
+      const { size, nlink } = fstatSync(this.#descriptor as number);
+      if (size < this.#rules.maxFileSizeBytes && nlink > 0) return size;
       if (rotations === ROTATIONS_AT_ONCE_MAX)
         throw new Error("the next log files are already full; do not create them in the task");
       this.#rotate();
