@@ -19,6 +19,15 @@ interface Variable {
   readonly ModifyIndex: number;
 }
 
+/**
+ * Makes the servers write snapshots of their own in the middle of a restore. On a busy disk, so many syncs would cause
+ * an election with the default timeout.
+ */
+const FREQUENT_SNAPSHOTS = `server {
+  raft_snapshot_threshold = 3
+  raft_trailing_logs      = 1
+  raft_multiplier         = 2
+}`;
 const WITH_CLIENT = `client { enabled = true }
   server { min_heartbeat_ttl = "1s" }
   plugin "raw_exec" {
@@ -42,8 +51,7 @@ async function expectStateEverywhere(hash: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  // With these settings, the servers write snapshots of their own in the middle of a restore.
-  region = await ServerRegion.start({ config: "server {\n raft_snapshot_threshold = 3\n raft_trailing_logs = 1\n}" });
+  region = await ServerRegion.start({ config: FREQUENT_SNAPSHOTS });
   fresh = await ServerRegion.start({ count: 1, config: WITH_CLIENT });
   [follower] = (await region.followers()) as [RegionServer];
   single = await fresh.leader();
