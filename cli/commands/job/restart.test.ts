@@ -29,9 +29,9 @@ test("a crash since the start of the command is not taken for the restart that i
   expect(restartsByRead).toEqual([]);
 });
 
-test("-reschedule does not wait for a replacement of work that has finished since the command began", async () => {
+/** Runs the command with -reschedule on one allocation, which is `later` from then on. */
+async function reschedule(later: Partial<Allocation>): Promise<{ code: number; text: string }> {
   const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
-  const finished = empty(Allocation, { id: "a", desiredStatus: "run", clientStatus: "complete" });
   const written: string[] = [];
   const write = (text: string): void => void written.push(text);
   const context = {
@@ -50,11 +50,25 @@ test("-reschedule does not wait for a replacement of work that has finished sinc
       list: (endpoint: string) =>
         Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
       call: () => Promise.resolve(ok({})),
-      read: () => Promise.resolve(ok(finished)),
+      read: () => Promise.resolve(ok(empty(Allocation, { id: "a", jobId: "web", ...later }))),
     },
   };
-  expect(await command.run(context as unknown as Context)).toBe(0);
-  expect(written.join("")).toContain('Allocation "a" has finished its work, and is not replaced');
+  return { code: await command.run(context as unknown as Context), text: written.join("") };
+}
+
+test("-reschedule does not wait for a replacement of work that has finished since the command began", async () => {
+  expect(await reschedule({ desiredStatus: "run", clientStatus: "complete" })).toEqual({
+    code: 0,
+    text: expect.stringContaining('Allocation "a" has finished its work, and is not replaced'),
+  });
+});
+
+test("-reschedule says once that it waits for a replacement", async () => {
+  const { code, text } = await reschedule({ desiredStatus: "stop", clientStatus: "complete" });
+  expect([code, text.match(/has no replacement yet|job why web/g)]).toEqual([
+    1,
+    ["has no replacement yet", "job why web"],
+  ]);
 });
 
 test("the command does not wait for the tasks of an allocation that was stopped during its restart", async () => {

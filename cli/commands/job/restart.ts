@@ -6,7 +6,10 @@ import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswer
 import { explainRetry } from "./failed-allocation.ts";
 import { findJob } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
+import { hintAtWhy } from "./why-hint.ts";
 
+/** After this time, the command says why it still waits for a replacement. */
+const PATIENCE_MS = 5000;
 const POLL_MS = 1000;
 /** The maximum wait for the tasks of a batch to run again. After it, the batch counts as failed. */
 const BATCH_MS_MAX = 5 * 60_000;
@@ -194,7 +197,7 @@ class Restart {
       const { clientStatus, clientDescription } = read.value;
       if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, clientDescription);
       if (isDone(read.value)) return read;
-      isExplained ||= this.#explainRetry(read.value);
+      isExplained ||= this.#explainRetry(read.value) || (waitedMs >= PATIENCE_MS && this.#explainUnplaced(read.value));
     }
     return this.#failed(id, `its tasks do not run again after ${BATCH_MS_MAX / 60_000} minutes`);
   }
@@ -211,6 +214,14 @@ class Restart {
     if (retry) this.#say(retry.reason);
     if (retry?.hint !== undefined) hint(this.#context, retry.hint);
     return retry !== undefined;
+  }
+
+  /** Says so if a stopped allocation has no replacement yet, and returns whether that is the case. */
+  #explainUnplaced({ id, namespace, jobId, desiredStatus, nextAllocation }: Allocation): boolean {
+    if (desiredStatus === "run" || nextAllocation !== "") return false;
+    this.#say(`Allocation ${JSON.stringify(this.#show(id))} has no replacement yet`);
+    hintAtWhy(this.#context, { id: jobId, namespace });
+    return true;
   }
 
   #failed(id: string, reason: string): Result<never> {
