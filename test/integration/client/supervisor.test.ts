@@ -257,7 +257,10 @@ test.runIf(process.platform === "linux")("a supervisor that cannot open files le
   limitFiles(3);
   // The supervisor checks its runs twice a second.
   await sleep(1500);
+  const signalled = await link.signal("inherited", 9);
   limitFiles(256);
+  // The agent would not repeat the signal if it were told that the task has ended.
+  expect(signalled).toMatchObject({ failure: { code: "io" } });
   expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid, task, shell: expect.any(Object) as object }]);
   expect(isSame(task)).toBe(true);
 });
