@@ -10,6 +10,7 @@ import { NodeMeter } from "#client/telemetry";
 import type { ReadApi } from "#client/template";
 import type { ServerAccess } from "#mesh/native";
 import type { DataDirectory } from "./data-directory.ts";
+import { isUsedByOtherContainer } from "./data-lock.ts";
 import { dynamicPortsOf } from "./dynamic-ports.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { leftoversIn } from "./leftovers.ts";
@@ -109,6 +110,10 @@ export async function stopTasksOf(
   const stateDirectory = settings.client?.state_dir ?? (root === undefined ? undefined : join(root, "client"));
   if (stateDirectory === undefined)
     return err("invalid", "no data directory is named", { hint: "add -data-dir DIR, or -config FILE" });
+  if (root !== undefined && isUsedByOtherContainer(root))
+    return err("conflict", `data directory ${root} is in use by a process in another container`, {
+      hint: "stop that agent first, and then run this command again",
+    });
   const maxKillTimeoutMs = settings.client?.max_kill_timeout ?? DEFAULT_MAX_KILL_TIMEOUT_MS;
   const stopped = await stopTasks({ stateDirectory, timers: systemTimers, logger }, maxKillTimeoutMs);
   return stopped.ok ? ok({ count: stopped.value, leftovers: leftoversIn(stateDirectory) }) : stopped;

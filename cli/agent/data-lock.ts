@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { isOutOfSpace } from "#server/log";
-import { takeKernelLock } from "./kernel-lock.ts";
+import { isKernelLocked, takeKernelLock } from "./kernel-lock.ts";
 
 interface Holder extends ProcessIdentity {
   /** The inode of the folder. If it differs, the lock was copied along with the directory and does not count. */
@@ -16,6 +16,7 @@ const SPARE_NAME = "lock.spare";
 const KERNEL_LOCK_NAME = "lock.kernel";
 /** A process that was just killed may keep its kernel lock for a moment. These attempts take about three seconds. */
 const KERNEL_LOCK_ATTEMPTS = 30;
+const KERNEL_LOCK_WAIT_SECONDS = 3;
 
 /**
  * Locks the data directory for this process until it exits. Two agents on one directory would each write their own log,
@@ -28,6 +29,13 @@ export function lockDataDirectory(root: string): Result<void> {
     if (takeKernelLock(join(root, KERNEL_LOCK_NAME))) return takeNumberedLock(root);
   }
   return inUse(root, "a process in another container");
+}
+
+/** Whether an agent that this process cannot see uses the directory. A lock that names a pid does not reveal it. */
+export function isUsedByOtherContainer(root: string): boolean {
+  const path = join(root, KERNEL_LOCK_NAME);
+  if (!isKernelLocked(path, 0) || livingHolder(root, newestLock(root))) return false;
+  return isKernelLocked(path, KERNEL_LOCK_WAIT_SECONDS);
 }
 
 function inUse(root: string, user: string): Result<never> {

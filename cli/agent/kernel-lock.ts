@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { isOutOfSpace } from "#server/log";
 
 const WAIT_SECONDS = 0.1;
@@ -20,6 +20,12 @@ export function takeKernelLock(path: string): boolean {
   const { status } = spawnSync("flock", words, { stdio: ["ignore", "ignore", "ignore", descriptor] });
   if (status !== 0) closeSync(descriptor);
   return status !== TAKEN;
+}
+
+/** Whether another process holds the lock, and does not release it within `waitSeconds`. */
+export function isKernelLocked(path: string, waitSeconds: number): boolean {
+  const words = [`--timeout=${waitSeconds}`, `--conflict-exit-code=${TAKEN}`, path, "true"];
+  return existsSync(path) && spawnSync("flock", words, { stdio: "ignore" }).status === TAKEN;
 }
 
 /** Other users may not read the file, because anybody who can open it could keep the agent from starting. */

@@ -1,11 +1,11 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
-import { killStrays } from "#test/support";
+import { checkout, killStrays } from "#test/support";
 
 const STARTS = 5;
 const NAMESPACES = ["--pid", "--net", "--mount-proc", "--kill-child"];
@@ -84,3 +84,15 @@ test.runIf(process.getuid?.() === 0)(
     await killAll(strangers);
   },
 );
+
+test.runIf(process.getuid?.() === 0)("stop-tasks leaves the tasks of an agent in another container alone", async () => {
+  const root = mkdtempSync(join(folder, "busy-"));
+  mkdirSync(join(root, "client"));
+  const holder = spawn(process.execPath, ["--input-type=module", "-e", script, root]);
+  await said(holder);
+  await lockAll([holder]);
+  const command = [process.execPath, join(checkout, "bin/drover"), "agent", "stop-tasks", "-data-dir", root];
+  const { status, stderr } = spawnSync("unshare", [...NAMESPACES, ...command], { encoding: "utf8" });
+  await killAll([holder]);
+  expect([status, stderr]).toEqual([1, expect.stringContaining("is in use by a process in another container")]);
+});
