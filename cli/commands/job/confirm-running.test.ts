@@ -25,7 +25,8 @@ async function runAgain(before: Partial<AllocListStub>[], later = before): Promi
     sleep: (durationMs: number) => Promise.resolve(void (nowMs += durationMs)),
     api: {
       call: () => Promise.resolve(ok({ body: "null" })),
-      read: () => Promise.resolve(ok(empty(Evaluation, { status: "complete" }))),
+      read: (endpoint: string) =>
+        Promise.resolve(ok(endpoint === "job.read" ? empty(Job) : empty(Evaluation, { status: "complete" }))),
       list: (endpoint: string) => Promise.resolve(ok(list(endpoint).map(complete))),
     },
   };

@@ -1,5 +1,5 @@
 import { err, product, shortId } from "#core/base";
-import { AllocListStub, deploymentFailureText, type JobDraft } from "#core/model";
+import { AllocListStub, deploymentFailureText, isDeploymentOf, Job, type JobDraft } from "#core/model";
 import { type Context, fail, hint as printHint, untilAnswered } from "#cli/shell";
 import { explainRetry } from "./failed-allocation.ts";
 import { latestDeployment } from "./latest-deployment.ts";
@@ -13,16 +13,19 @@ import { whyCommand } from "./why-hint.ts";
  */
 export async function confirmRunning(
   context: Context,
-  job: Pick<JobDraft, "id" | "namespace" | "type">,
+  name: Pick<JobDraft, "id" | "namespace">,
   evalIndex: number,
 ): Promise<number> {
   if (context.program === product.compatibleName) return 0;
-  const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
-  const allocs = await untilAnswered(context, () =>
-    context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } }),
-  );
+  const [id, namespace] = [name.id ?? "", name.namespace ?? "default"];
+  const request = { params: { id }, query: { namespace } };
+  const read = await untilAnswered(context, () => context.api.read("job.read", Job, request));
+  if (!read.ok) return fail(context, "Error querying job: ", read.failure);
+  const job = read.value;
+  if (job.taskGroups?.every(({ count }) => count === 0)) return 0;
+  const allocs = await untilAnswered(context, () => context.api.list("job.allocations", AllocListStub, request));
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
-  const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run");
+  const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));
   // A system job has one instance for each node that fits, which may be none.
   if (wanted.length === 0 && (job.type === "system" || job.type === "sysbatch"))
     return explainNowhere(context, id, namespace);
@@ -31,7 +34,7 @@ export async function confirmRunning(
   const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
   if (failed.length === 0)
     return (
-      (await explainFailedDeployment(context, id, namespace)) ||
+      (await explainFailedDeployment(context, job)) ||
       reportRetry(context, wanted) ||
       reportUnknown(context, wanted) ||
       followPending(context, wanted, evalIndex)
@@ -40,6 +43,11 @@ export async function confirmRunning(
   const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Whether an allocation has done the work of an earlier version of a sysbatch job, which says nothing about this one. */
+function isEarlierWork({ type, version }: Job, { clientStatus, jobVersion }: AllocListStub): boolean {
+  return type === "sysbatch" && clientStatus === "complete" && jobVersion !== version;
 }
 
 /** Says so if all the work was done before this command. Its output would otherwise look like that of a new run. */
@@ -96,13 +104,13 @@ function explainNowhere(context: Context, id: string, namespace: string): number
 }
 
 /**
- * Reports an error if the latest deployment of the job has failed. Registering an unchanged job starts no new
+ * Reports an error if the deployment of this version has failed. Registering an unchanged job starts no new
  * deployment, so the rollout remains incomplete.
  */
-async function explainFailedDeployment(context: Context, id: string, namespace: string): Promise<number> {
-  const latest = await untilAnswered(context, () => latestDeployment(context, id, namespace));
+async function explainFailedDeployment(context: Context, job: Job): Promise<number> {
+  const latest = await untilAnswered(context, () => latestDeployment(context, job.id, job.namespace));
   if (!latest.ok) return fail(context, "Error retrieving deployments: ", latest.failure);
-  if (latest.value?.status !== "failed") return 0;
+  if (latest.value?.status !== "failed" || !isDeploymentOf(latest.value, job)) return 0;
   const message = `The job has not changed, and its last deployment has failed: ${deploymentFailureText(latest.value)}`;
   const hint = "change the job to start a new deployment; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);

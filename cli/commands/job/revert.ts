@@ -1,6 +1,7 @@
 import { JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { confirmRunning } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
 import { versionNumber } from "./versions.ts";
@@ -39,7 +40,10 @@ async function run(context: Context): Promise<number> {
   const { evalId, rolloutId, warnings } = answer.value;
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   if (evalId === "" && rolloutId === "") return 0;
-  if (!flags.bool("detach")) return followChange(context, found.value, answer.value);
-  if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
-  return 0;
+  if (flags.bool("detach")) {
+    if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
+    return 0;
+  }
+  const code = await followChange(context, found.value, answer.value);
+  return code === 0 && rolloutId === "" ? confirmRunning(context, found.value, answer.value.evalCreateIndex) : code;
 }

@@ -168,6 +168,39 @@ test("a system job that no node may run is not reported as a success", async () 
   expect([started.code, started.out]).toEqual([2, expect.stringContaining("No node may run")]);
 });
 
+test("a revert that leaves a failed job as it is does not count as a success", async () => {
+  const group = { ReschedulePolicy: { Attempts: 0, Unlimited: false } };
+  for (const script of ["exit 1", "exit 2", "exit 1"])
+    await agent.call("/v1/jobs", scriptJob("relapse", script, { group }));
+  await until("the rollout has failed", async () => {
+    const latest = await agent.call<{ JobVersion: number; Status: string } | null>("/v1/job/relapse/deployment");
+    return latest?.JobVersion === 2 && latest.Status === "failed";
+  });
+  const { code, out } = await cli(agent.address, "job", "revert", "relapse", "0");
+  expect([code, out]).toEqual([1, expect.stringContaining("The job has not changed")]);
+});
+
+test("a failed deployment does not count against a later version that has none", async () => {
+  const mended = scriptJob("relapse", "exec sleep 900", { group: { Update: { MaxParallel: 0 } } });
+  writeFileSync(join(folder, "job.json"), JSON.stringify(mended));
+  expect(await cli(agent.address, "job", "run", "-json", "job.json")).toMatchObject({ code: 0 });
+});
+
+test("a system job that has a count of zero is not expected to run", async () => {
+  writeFileSync(join(folder, "job.json"), JSON.stringify(scriptJob("idle", "true", { type: "system", count: 0 })));
+  expect(await cli(agent.address, "job", "run", "-json", "job.json")).toMatchObject({ code: 0 });
+});
+
+test("a sysbatch job that no node may run does not count as done because of an earlier version", async () => {
+  const run = (top: string) => {
+    writeFileSync(join(folder, "job.hcl"), job({ id: "patch", top }).replace('"batch"', '"sysbatch"'));
+    return cli(agent.address, "job", "run", "job.hcl");
+  };
+  expect(await run("")).toMatchObject({ code: 0 });
+  await until("it is done", async () => (await agent.call<{ Status: string }>("/v1/job/patch")).Status === "dead");
+  expect(await run('datacenters = ["mars"]')).toMatchObject({ code: 2 });
+});
+
 test("the error for a task that never started does not point to its logs", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "nowhere" }).replace("/bin/sh", "/no/such/program"));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
