@@ -1,5 +1,5 @@
 import { monitorEvaluation } from "#cli/commands/job";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { chooseAllocation } from "./find.ts";
 
 export const command: Command = {
@@ -31,10 +31,13 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <alloc-id>");
   const alloc = await chooseAllocation(context, wanted);
   if (!alloc.ok) return fail(context, "", alloc.failure);
-  const { id, namespace } = alloc.value;
+  const { id, namespace, clientStatus, nextAllocation } = alloc.value;
   const query = { namespace, no_shutdown_delay: flags.bool("no-shutdown-delay"), reschedule: flags.bool("reschedule") };
   const stopped = await api.call("allocation.stop", { params: { id }, query });
   if (!stopped.ok) return fail(context, "Error stopping allocation: ", stopped.failure);
+  if (clientStatus === "complete") hint(context, "the allocation had already ended");
+  if (clientStatus === "failed" && nextAllocation === "" && !flags.bool("reschedule"))
+    hint(context, "the allocation had already failed, so its `reschedule` block applies; -reschedule replaces it now");
   const { EvalID: evalId } = JSON.parse(stopped.value.body) as { readonly EvalID: string };
   if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));
   io.out(`${evalId}\n`);

@@ -22,7 +22,7 @@ export async function confirmRunning(
   const read = await untilAnswered(context, () => context.api.read("job.read", Job, request));
   if (!read.ok) return fail(context, "Error querying job: ", read.failure);
   const job = read.value;
-  if (job.taskGroups?.every(({ count }) => count === 0)) return 0;
+  if (job.stop || job.taskGroups?.every(({ count }) => count === 0)) return 0;
   const allocs = await untilAnswered(context, () => context.api.list("job.allocations", AllocListStub, request));
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));

@@ -1,8 +1,9 @@
 import { err, type Failure, ok, product, type Result } from "#core/base";
-import { Job, JobRegisterResponse } from "#core/model";
+import { isSystemJob, Job, JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, hint } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
+import { confirmRunning } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 import { policyOverrideFlag } from "./policies.ts";
@@ -59,9 +60,14 @@ async function run(context: Context): Promise<number> {
   const { evalId, warnings } = answer.value;
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   if (job.value.stop) hint(context, "the job is stopped, so nothing runs until `drover job start` starts it");
-  if (!flags.bool("detach") && evalId !== "") return monitorEvaluation(context, evalId, flags.bool("verbose"));
-  io.out(`Job scale successful\n${evalId === "" ? "" : `Evaluation ID: ${evalId}\n`}`);
-  return 0;
+  if (flags.bool("detach") || evalId === "") {
+    io.out(`Job scale successful\n${evalId === "" ? "" : `Evaluation ID: ${evalId}\n`}`);
+    return 0;
+  }
+  const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
+  // The evaluation of a system job also succeeds if no node may run it.
+  const isUnconfirmed = code === 0 && count.value > 0 && isSystemJob(job.value);
+  return isUnconfirmed ? confirmRunning(context, found.value, answer.value.evalCreateIndex) : code;
 }
 
 function parseCount(text: string): Result<number> {

@@ -166,6 +166,8 @@ test("a system job that no node may run is not reported as a success", async () 
   await cli(agent.address, "job", "stop", "everywhere");
   const started = await cli(agent.address, "job", "start", "everywhere");
   expect([started.code, started.out]).toEqual([2, expect.stringContaining("No node may run")]);
+  expect((await cli(agent.address, "job", "scale", "everywhere", "0")).code).toBe(0);
+  expect((await cli(agent.address, "job", "scale", "everywhere", "1")).code).toBe(2);
 });
 
 test("a revert that leaves a failed job as it is does not count as a success", async () => {
@@ -206,6 +208,11 @@ test("the error for a task that never started does not point to its logs", async
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
   expect([code, out]).toEqual([1, expect.stringContaining('"/no/such/program" could not be found')]);
   expect(out).not.toContain("alloc logs");
+});
+
+test("alloc stop says that it does not replace a failed allocation", async () => {
+  const [failed] = await agent.call<{ ID: string }[]>("/v1/job/nowhere/allocations");
+  expect((await cli(agent.address, "alloc", "stop", failed?.ID ?? "")).out).toContain("-reschedule replaces it now");
 });
 
 test("a job name given in place of an allocation id causes an error that suggests `job allocs`", async () => {
