@@ -1,7 +1,8 @@
 import { err, product, shortId } from "#core/base";
-import { AllocListStub, deploymentFailureText, isDeploymentOf, Job, type JobDraft } from "#core/model";
+import { AllocListStub, deploymentFailureText, Evaluation, isDeploymentOf, Job, type JobDraft } from "#core/model";
 import { type Context, fail, hint as printHint, untilAnswered } from "#cli/shell";
 import { explainRetry } from "./failed-allocation.ts";
+import type { FoundJob } from "./find.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
@@ -43,6 +44,16 @@ export async function confirmRunning(
   const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Follows the evaluation of a job that `parent` has launched. That of a sysbatch job also succeeds if no node may run it. */
+export async function followLaunch(context: Context, parent: FoundJob, evalId: string): Promise<number> {
+  const code = await monitorEvaluation(context, evalId, context.flags.bool("verbose"));
+  if (code !== 0 || parent.type !== "sysbatch") return code;
+  const request = { params: { id: evalId }, query: { namespace: parent.namespace } };
+  const read = await untilAnswered(context, () => context.api.read("evaluation.read", Evaluation, request));
+  if (!read.ok) return fail(context, "Error reading evaluation: ", read.failure);
+  return confirmRunning(context, { id: read.value.jobId, namespace: parent.namespace }, read.value.createIndex);
 }
 
 /** Whether an allocation has done the work of an earlier version of a sysbatch job, which says nothing about this one. */

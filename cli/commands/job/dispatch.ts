@@ -6,8 +6,8 @@ import { encodeValue } from "#core/wire";
 import { idShower, keyValues } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
 import { awaitEnd } from "./await-end.ts";
-import { findJob, jobPage } from "./find.ts";
-import { monitorEvaluation } from "./monitor.ts";
+import { followLaunch } from "./confirm-running.ts";
+import { findJob, type FoundJob, jobPage } from "./find.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -72,7 +72,7 @@ async function run(context: Context): Promise<number> {
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   const evaluation = evalId === "" ? [] : [["Evaluation ID", idShower(flags.bool("verbose"))(evalId)] as const];
   io.out(`${keyValues([["Dispatched Job ID", dispatchedJobId], ...evaluation])}\n`);
-  const code = flags.bool("detach") || evalId === "" ? 0 : await follow(context, answer.value, namespace);
+  const code = flags.bool("detach") || evalId === "" ? 0 : await follow(context, answer.value, found.value);
   // An allocation that has failed or found no room may still be replaced, so with -wait only the outcome of the whole
   // job decides the exit code.
   return flags.bool("wait") ? awaitEnd(context, dispatchedJobId, namespace) : code;
@@ -81,11 +81,11 @@ async function run(context: Context): Promise<number> {
 async function follow(
   context: Context,
   { dispatchedJobId, evalId }: JobDispatchResponse,
-  namespace: string,
+  parent: FoundJob,
 ): Promise<number> {
   context.io.out("\n");
-  const code = await monitorEvaluation(context, evalId, context.flags.bool("verbose"));
-  await uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace }), "\n");
+  const code = await followLaunch(context, parent, evalId);
+  await uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace: parent.namespace }), "\n");
   return code;
 }
 

@@ -12,12 +12,15 @@ interface Kind {
 
 const ANY: Kind = { kind: "job(s)", isWanted: () => true };
 
+/** Only the id and the namespace are known if the caller may not list jobs. */
+export type FoundJob = Pick<JobListStub, "id" | "namespace"> & Partial<JobListStub>;
+
 /** Finds the job that has this id, or else the only one whose id begins with it. */
 export async function findJob(
   context: Context,
   wanted: string,
   { kind, isWanted }: Kind = ANY,
-): Promise<Result<Pick<JobListStub, "id" | "namespace"> & Partial<JobListStub>>> {
+): Promise<Result<FoundJob>> {
   const found = await context.api.list("jobs.list", JobListStub, { query: { prefix: wanted } });
   // A token may be allowed to dispatch, scale or stop a job without being allowed to list jobs. The argument is then
   // taken as the exact id.

@@ -1,7 +1,7 @@
 import { PeriodicForceResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { followLaunch } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
-import { monitorEvaluation } from "./monitor.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -31,7 +31,7 @@ async function run(context: Context): Promise<number> {
   });
   if (!answer.ok) return fail(context, `Error forcing periodic job ${JSON.stringify(id)}: `, answer.failure);
   const { evalId } = answer.value;
-  if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));
+  if (!flags.bool("detach")) return followLaunch(context, found.value, evalId);
   io.out(`Force periodic successful\nEvaluation ID: ${evalId}\n`);
   return 0;
 }

@@ -203,6 +203,18 @@ test("a sysbatch job that no node may run does not count as done because of an e
   expect(await run('datacenters = ["mars"]')).toMatchObject({ code: 2 });
 });
 
+test.each([
+  ["dispatch", "parameterized {}"],
+  ["periodic force", 'periodic {\n crons = ["@yearly"]\n}'],
+])("job %s fails if no node may run its sysbatch job", async (words, block) => {
+  const id = words.replace(" ", "-");
+  const top = `${block}\n datacenters = ["mars"]`;
+  writeFileSync(join(folder, "job.hcl"), job({ id, top }).replace('"batch"', '"sysbatch"'));
+  await cli(agent.address, "job", "run", "job.hcl");
+  const { code, out } = await cli(agent.address, "job", ...words.split(" "), id);
+  expect([code, out]).toEqual([2, expect.stringContaining("No node may run")]);
+});
+
 test("the error for a task that never started does not point to its logs", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "nowhere" }).replace("/bin/sh", "/no/such/program"));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
