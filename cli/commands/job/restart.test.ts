@@ -5,55 +5,66 @@ import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { command } from "./restart.ts";
 
-test("a crash since the start of the command is not taken for the restart that it asks for", async () => {
-  const statesAfter = (restarts: number) => ({ main: empty(TaskState, { state: "running", restarts }) });
-  const known = { id: "a", desiredStatus: "run", clientStatus: "running" } as const;
-  const listed = empty(AllocListStub, { ...known, taskStates: statesAfter(0) });
-  const restartsByRead = [1, 1, 1, 2];
+interface Cluster {
+  readonly listed: readonly AllocListStub[];
+  readonly read: () => Allocation;
+  readonly onCall?: () => void;
+}
+
+/** Runs the command with -yes and `flag` on the job web. `text` is all that it prints, and `errors` its part on stderr. */
+async function restart({ listed, read, onCall }: Cluster, flag?: string) {
+  let text = "";
+  const errors: string[] = [];
+  const write = (more: string): void => void (text += more);
   const context = {
     args: ["web"],
-    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
-    io: { out: () => undefined },
+    flags: {
+      bool: (name: string) => name === "yes" || name === flag,
+      has: () => false,
+      text: () => undefined,
+      list: () => [],
+    },
+    io: {
+      out: write,
+      err(more: string): void {
+        errors.push(more);
+        write(more);
+      },
+    },
     signal: new AbortController().signal,
     nowMs: () => 0,
     sleep: () => Promise.resolve(),
     api: {
       list: (endpoint: string) =>
-        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
-      call: () => Promise.resolve(ok({})),
-      read: () =>
-        Promise.resolve(ok(empty(Allocation, { ...known, taskStates: statesAfter(restartsByRead.shift() ?? 2) }))),
+        Promise.resolve(ok(endpoint === "jobs.list" ? [empty(JobListStub, { id: "web" })] : listed)),
+      call() {
+        onCall?.();
+        return Promise.resolve(ok({}));
+      },
+      read: () => Promise.resolve(ok(read())),
     },
   };
-  expect(await command.run(context as unknown as Context)).toBe(0);
+  const code = await command.run(context as unknown as Context);
+  return { code, text, errors };
+}
+
+test("a crash since the start of the command is not taken for the restart that it asks for", async () => {
+  const statesAfter = (restarts: number) => ({ main: empty(TaskState, { state: "running", restarts }) });
+  const known = { id: "a", desiredStatus: "run", clientStatus: "running" } as const;
+  const listed = empty(AllocListStub, { ...known, taskStates: statesAfter(0) });
+  const restartsByRead = [1, 1, 1, 2];
+  const read = () => empty(Allocation, { ...known, taskStates: statesAfter(restartsByRead.shift() ?? 2) });
+  const { code } = await restart({ listed: [listed], read });
+  expect(code).toBe(0);
   expect(restartsByRead).toEqual([]);
 });
 
 /** Runs the command with -reschedule on one allocation, which is `later` from then on. */
 async function reschedule(later: Partial<Allocation>): Promise<{ code: number; text: string }> {
   const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
-  const written: string[] = [];
-  const write = (text: string): void => void written.push(text);
-  const context = {
-    args: ["web"],
-    flags: {
-      bool: (name: string) => name === "yes" || name === "reschedule",
-      has: () => false,
-      text: () => undefined,
-      list: () => [],
-    },
-    io: { out: write, err: write },
-    signal: new AbortController().signal,
-    nowMs: () => 0,
-    sleep: () => Promise.resolve(),
-    api: {
-      list: (endpoint: string) =>
-        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
-      call: () => Promise.resolve(ok({})),
-      read: () => Promise.resolve(ok(empty(Allocation, { id: "a", jobId: "web", ...later }))),
-    },
-  };
-  return { code: await command.run(context as unknown as Context), text: written.join("") };
+  const read = () => empty(Allocation, { id: "a", jobId: "web", ...later });
+  const { code, text } = await restart({ listed: [listed], read }, "reschedule");
+  return { code, text };
 }
 
 test("-reschedule does not wait for a replacement of work that has finished since the command began", async () => {
@@ -76,22 +87,9 @@ test("the command does not wait for the tasks of an allocation that was stopped 
     empty(Allocation, { id: "a", clientStatus, taskStates: { main: empty(TaskState, { state }) } });
   const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
   const reads = [allocationIn("running", "running")];
-  const errors: string[] = [];
-  const context = {
-    args: ["web"],
-    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
-    io: { out: () => undefined, err: (text: string) => errors.push(text) },
-    signal: new AbortController().signal,
-    nowMs: () => 0,
-    sleep: () => Promise.resolve(),
-    api: {
-      list: (endpoint: string) =>
-        Promise.resolve(ok([endpoint === "jobs.list" ? empty(JobListStub, { id: "web" }) : listed])),
-      call: () => Promise.resolve(ok({})),
-      read: () => Promise.resolve(ok(reads.shift() ?? allocationIn("complete", "dead"))),
-    },
-  };
-  expect(await command.run(context as unknown as Context)).toBe(1);
+  const read = () => reads.shift() ?? allocationIn("complete", "dead");
+  const { code, errors } = await restart({ listed: [listed], read });
+  expect(code).toBe(1);
   expect(errors).toEqual([expect.stringContaining("it has ended before its tasks ran again")]);
 });
 
@@ -100,26 +98,9 @@ test("the command fails if it had to leave out an allocation on a disconnected n
     empty(AllocListStub, { id: clientStatus, desiredStatus: "run", clientStatus }),
   );
   let restarts = 0;
-  const written: string[] = [];
-  const write = (text: string): void => void written.push(text);
-  const context = {
-    args: ["web"],
-    flags: { bool: (name: string) => name === "yes", has: () => false, text: () => undefined, list: () => [] },
-    io: { out: write, err: write },
-    signal: new AbortController().signal,
-    nowMs: () => 0,
-    sleep: () => Promise.resolve(),
-    api: {
-      list: (endpoint: string) =>
-        Promise.resolve(ok(endpoint === "jobs.list" ? [empty(JobListStub, { id: "web" })] : listed)),
-      call: () => Promise.resolve(ok(restarts++)),
-      read: () =>
-        Promise.resolve(
-          ok(empty(Allocation, { taskStates: { main: empty(TaskState, { state: "running", restarts }) } })),
-        ),
-    },
-  };
-  expect(await command.run(context as unknown as Context)).toBe(1);
+  const read = () => empty(Allocation, { taskStates: { main: empty(TaskState, { state: "running", restarts }) } });
+  const { code, text } = await restart({ listed, read, onCall: () => restarts++ });
+  expect(code).toBe(1);
   expect(restarts).toBe(1);
-  expect(written.join("")).toContain('allocation "unknown": its node is disconnected');
+  expect(text).toContain('allocation "unknown": its node is disconnected');
 });
