@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { canonicalise } from "#core/jobspec";
 import { AllocListStub, Evaluation, Job } from "#core/model";
-import { empty, emptyDraft } from "#core/schema";
+import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { confirmRunning } from "./confirm-running.ts";
 
@@ -30,7 +29,7 @@ async function runAgain(before: Partial<AllocListStub>[], later = before): Promi
       list: (endpoint: string) => Promise.resolve(ok(list(endpoint).map(complete))),
     },
   };
-  const code = await confirmRunning(context as unknown as Context, canonicalise(emptyDraft(Job)), 7);
+  const code = await confirmRunning(context as unknown as Context, { id: "web", namespace: "default" }, 7);
   return { code, text };
 }
 

@@ -1,24 +1,35 @@
 import { err, product, shortId } from "#core/base";
-import { AllocListStub, deploymentFailureText, Evaluation, isDeploymentOf, Job, type JobDraft } from "#core/model";
+import {
+  AllocListStub,
+  deploymentFailureText,
+  Evaluation,
+  isBatchJob,
+  isDeploymentOf,
+  isSystemJob,
+  Job,
+  type JobRegisterResponse,
+} from "#core/model";
 import { type Context, fail, hint as printHint, untilAnswered } from "#cli/shell";
 import { explainRetry } from "./failed-allocation.ts";
 import type { FoundJob } from "./find.ts";
+import { followChange, type JobName } from "./follow-change.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
+
+/** Follows a registration, and then checks that the job runs, unless a rollout across regions has shown that. */
+export async function followUntilRunning(context: Context, job: JobName, answer: JobRegisterResponse): Promise<number> {
+  const code = await followChange(context, job, answer);
+  return code === 0 && answer.rolloutId === "" ? confirmRunning(context, job, answer.evalCreateIndex) : code;
+}
 
 /**
  * Checks whether the job actually runs, and returns the exit code. This is needed because an evaluation also succeeds
  * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
  * Nomad expect exit code 0 here.
  */
-export async function confirmRunning(
-  context: Context,
-  name: Pick<JobDraft, "id" | "namespace">,
-  evalIndex: number,
-): Promise<number> {
+export async function confirmRunning(context: Context, { id, namespace }: JobName, evalIndex: number): Promise<number> {
   if (context.program === product.compatibleName) return 0;
-  const [id, namespace] = [name.id ?? "", name.namespace ?? "default"];
   const request = { params: { id }, query: { namespace } };
   const read = await untilAnswered(context, () => context.api.read("job.read", Job, request));
   if (!read.ok) return fail(context, "Error querying job: ", read.failure);
@@ -28,9 +39,8 @@ export async function confirmRunning(
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));
   // A system job has one instance for each node that fits, which may be none.
-  if (wanted.length === 0 && (job.type === "system" || job.type === "sysbatch"))
-    return explainNowhere(context, id, namespace);
-  if (job.type === "batch" || job.type === "sysbatch") hintAtFinished(context, wanted, evalIndex);
+  if (wanted.length === 0 && isSystemJob(job)) return explainNowhere(context, id, namespace);
+  if (isBatchJob(job)) hintAtFinished(context, wanted, evalIndex);
   // Registering a job again without a change leaves its failed allocations as they are.
   const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
   if (failed.length === 0)

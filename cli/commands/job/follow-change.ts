@@ -4,7 +4,7 @@ import { type Context, fail, inRegion, untilAnswered } from "#cli/shell";
 import { followRollout, readRollout } from "./follow-rollout.ts";
 import { monitorEvaluation } from "./monitor.ts";
 
-interface JobName {
+export interface JobName {
   readonly id: string;
   readonly namespace: string;
 }

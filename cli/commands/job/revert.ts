@@ -1,9 +1,8 @@
 import { JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { confirmRunning } from "./confirm-running.ts";
+import { followUntilRunning } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
-import { followChange } from "./follow-change.ts";
 import { versionNumber } from "./versions.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
@@ -44,6 +43,5 @@ async function run(context: Context): Promise<number> {
     if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
     return 0;
   }
-  const code = await followChange(context, found.value, answer.value);
-  return code === 0 && rolloutId === "" ? confirmRunning(context, found.value, answer.value.evalCreateIndex) : code;
+  return followUntilRunning(context, found.value, answer.value);
 }

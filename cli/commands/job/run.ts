@@ -5,8 +5,7 @@ import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
 import { type CheckIndex, parseCheckToken } from "./check-index.ts";
-import { confirmRunning } from "./confirm-running.ts";
-import { followChange } from "./follow-change.ts";
+import { followUntilRunning } from "./confirm-running.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
 import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
@@ -83,13 +82,13 @@ async function register(context: Context, read: ReadJob, checkIndex: CheckIndex 
     await uiHint(context, "View this job", page);
     return 0;
   }
-  const code = await followChange(
+  const code = await followUntilRunning(
     context,
     { id: completed.id ?? "", namespace: completed.namespace ?? "default" },
     answer.value,
   );
   await uiHint(context, "View this job", page, "\n");
-  return code === 0 && rolloutId === "" ? confirmRunning(context, completed, answer.value.evalCreateIndex) : code;
+  return code;
 }
 
 function registerBody({ flags }: Context, read: ReadJob, checkIndex: CheckIndex | undefined): string {

@@ -3,9 +3,8 @@ import { Job, JobRegisterResponse, JobSubmission } from "#core/model";
 import { encodeJson, encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
-import { confirmRunning } from "./confirm-running.ts";
+import { followUntilRunning } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
-import { followChange } from "./follow-change.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -52,8 +51,7 @@ async function run(context: Context): Promise<number> {
     else if (next !== undefined) io.out(`Approximate next launch time: ${next}\n`);
     return 0;
   }
-  const code = await followChange(context, job, answer.value);
-  return code === 0 && rolloutId === "" ? confirmRunning(context, job, answer.value.evalCreateIndex) : code;
+  return followUntilRunning(context, job, answer.value);
 }
 
 /**
