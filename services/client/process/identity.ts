@@ -32,6 +32,11 @@ export function isSame(known: ProcessIdentity): boolean {
   return identify(known.pid)?.start === known.start;
 }
 
+/** Whether processes can be looked up now. Without a free file descriptor, all of them seem to be gone, even this one. */
+export function canIdentify(): boolean {
+  return identify(process.pid) !== undefined;
+}
+
 /** Whether the process group that `leader` has created still contains `leader` or `member`. */
 export function hasGroup(leader: ProcessIdentity, member: ProcessIdentity | undefined): boolean {
   if (isSame(leader)) return true;

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { err, ok, type Result } from "#core/base";
-import { identify, isSame, type ProcessIdentity } from "./identity.ts";
+import { canIdentify, identify, isSame, type ProcessIdentity } from "./identity.ts";
 
 const numbers: ReadonlyMap<string, number> = new Map(Object.entries(constants.signals));
 
@@ -16,8 +16,7 @@ export function signalNumber(name: string): number | undefined {
 /** Sends a signal to `target`, and not to a process that reuses its pid. Fails with `not_found` if it has exited. */
 export function sendSignal(target: ProcessIdentity, signal: number): Result<void> {
   if (isSame(target)) return send(target.pid, signal);
-  // Every process seems to be gone while this one has no file descriptors left, even this one itself.
-  if (identify(process.pid)) return err("not_found", `process ${target.pid} has ended`);
+  if (canIdentify()) return err("not_found", `process ${target.pid} has ended`);
   return err("io", `process ${process.pid} cannot look up process ${target.pid}; check its limit of open files`);
 }
 

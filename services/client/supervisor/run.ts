@@ -9,6 +9,7 @@ import { formatCoreList } from "#core/values";
 import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
 import {
   bootId,
+  canIdentify,
   hasGroup,
   identify,
   isSame,
@@ -334,8 +335,7 @@ export class Run {
     if (this.#record.boot !== bootId()) return true;
     const isHeld = this.#record.shell !== null && isSame(this.#record.shell);
     if (isHeld || (this.#task !== undefined && isSame(this.#task))) return false;
-    // Every process seems to be gone while this one has no file descriptors left, even this one itself.
-    return identify(process.pid) !== undefined;
+    return canIdentify();
   }
 
   #exitOf(status: number): RunExit {
