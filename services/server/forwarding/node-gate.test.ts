@@ -1,9 +1,7 @@
 import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { ok, orThrow } from "#core/base";
-import { CallUp } from "#core/rpc";
-import { decodeBinary } from "#core/wire";
+import { ok } from "#core/base";
 import type { ByteStream } from "#server/rpc";
 import type { LeaderRoute } from "./leader-route.ts";
 import { NodeGate } from "./node-gate.ts";
@@ -16,7 +14,7 @@ function streamInto(written: Buffer[]): Duplex {
   return Object.assign(new Duplex({ objectMode: true, read: () => undefined, write }), { refuse: () => undefined });
 }
 
-test("a follower tells the leader when the answer of a node breaks off", async () => {
+test("a follower cancels the relay without ending it when the answer of a node breaks off", async () => {
   const relayed: Buffer[] = [];
   const [node, leader] = [streamInto([]), streamInto(relayed)];
   const route = { isAlone: false, reach: () => Promise.resolve(ok(leader)) } as unknown as LeaderRoute;
@@ -24,7 +22,5 @@ test("a follower tells the leader when the answer of a node breaks off", async (
   await once(leader, "pipe");
   node.destroy();
   await once(leader, "close");
-  expect(relayed.map((bytes) => orThrow(decodeBinary(CallUp, bytes)).failure)).toMatchObject([
-    { message: "the connection to the node broke" },
-  ]);
+  expect([relayed, leader.writableEnded]).toEqual([[], false]);
 });

@@ -1,8 +1,4 @@
 import type { Duplex } from "node:stream";
-import { failure } from "#core/base";
-import { CallUp, toWireFailure } from "#core/rpc";
-import { empty } from "#core/schema";
-import { encodeBinary } from "#core/wire";
 import type { ByteStream } from "#server/rpc";
 import type { LeaderRoute } from "./leader-route.ts";
 import type { RelayKind } from "./relays.ts";
@@ -50,7 +46,7 @@ export class NodeGate {
 
   #splice(method: NodeMethod, node: ByteStream, leader: Duplex): void {
     if (node.destroyed) return void leader.destroy();
-    node.once("close", () => (method === "nodeCall" && !node.readableEnded ? breakOff(leader) : leader.destroy()));
+    node.once("close", () => leader.destroy());
     leader.once("close", () => node.refuse("its connection to the leader has ended"));
     leader.pipe(node);
     if (method === "nodeStream") this.#pipeInBatches(node, leader);
@@ -72,13 +68,4 @@ export class NodeGate {
       if (this.#relayedNodes < this.#bundledNodesMin || !heartbeats.add(node, message)) relay(message);
     });
   }
-}
-
-/**
- * Tells the leader that the answer of a node is incomplete. Cancelling the relay is not enough, because Node.js ends a
- * stream regularly before it cancels it.
- */
-function breakOff(leader: Duplex): void {
-  const broken = toWireFailure(failure("unavailable", "the connection to the node broke"));
-  leader.write(Buffer.from(encodeBinary(CallUp, empty(CallUp, { failure: broken }))), () => leader.destroy());
 }

@@ -1,7 +1,8 @@
 import { Duplex, PassThrough } from "node:stream";
+import { finished } from "node:stream/promises";
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { bringToLeader, type Exchange } from "./forward.ts";
+import { bringToLeader, type Exchange, forward, socketOn } from "./forward.ts";
 import { Cancellation } from "./cancellation.ts";
 import type { HttpPorts } from "./ports.ts";
 import type { ApiRequest } from "./request.ts";
@@ -26,3 +27,17 @@ test.each([
   expect(result).toMatchObject({ failure: { message: expect.stringContaining(message) } });
   expect(relays).toHaveLength(times);
 });
+
+test.each(["Transfer-Encoding: chunked\r\n\r\n4\r\npart\r\n", "Content-Length: 9\r\n\r\npart"])(
+  "an incomplete answer breaks off even if its relay ends regularly (%#)",
+  async (rest) => {
+    const relay = new Duplex({ read: () => undefined, write: (_bytes, _encoding, done) => done() });
+    const request = { method: "GET", cancellation: new Cancellation(), bodyBytes: Buffer.alloc(0) };
+    const response = Object.assign(new PassThrough(), { writeHead: () => undefined });
+    const exchange = { url: "/", incoming: { headers: {} }, response };
+    relay.push(`HTTP/1.1 200 OK\r\n${rest}`);
+    await forward(request as unknown as ApiRequest, exchange as unknown as Exchange, socketOn(relay));
+    relay.push(null);
+    await expect(finished(response.resume())).rejects.toThrow("aborted");
+  },
+);

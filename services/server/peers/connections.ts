@@ -52,7 +52,9 @@ export class Connections {
     const connection =
       [...this.#open].find((each) => each.key === key && hasRoom(each)) ?? this.#connect(key, address, otherRegion);
     const headers = { ":method": "POST", ":path": methods.peer.path, "content-type": "application/grpc" };
-    const call = connection.session.request(headers);
+    // Node.js ends a stream regularly before it cancels it, so the other side would take a part of the messages for all
+    // of them. With this option, the end is a frame of its own, which Node.js leaves out when it cancels the stream.
+    const call = connection.session.request(headers, { waitForTrailers: true });
     connection.streams++;
     connection.idlePings = 0;
     call.once("close", () => connection.streams--);

@@ -6,6 +6,6 @@ export { NodeStreams } from "./node-streams.ts";
 export { HttpTunnel } from "./http-tunnel.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { answerDiskCall } from "./disk-call.ts";
-export type { ByteStream } from "./byte-stream.ts";
+export { ByteStream } from "./byte-stream.ts";
 export { framed, headOf, MessageReader } from "./message-reader.ts";
 export { closeCall } from "./close-call.ts";
