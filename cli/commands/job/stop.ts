@@ -1,5 +1,5 @@
 import { failure, product, shortId } from "#core/base";
-import { AllocListStub, JobDeregisterResponse } from "#core/model";
+import { AllocListStub, isSilent, JobDeregisterResponse, NodeListStub } from "#core/model";
 import { type Command, confirm, type Context, fail, failUsage, hint } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
@@ -90,10 +90,32 @@ async function hintAtRemaining(context: Context, id: string, namespace: string):
   // The allocations of a purged job are listed only with `all`.
   const query = { namespace, all: true };
   const allocs = await context.api.list("job.allocations", AllocListStub, { params: { id }, query });
-  const running = allocs.ok ? allocs.value.filter(({ clientStatus }) => clientStatus === "running") : [];
-  const [first] = running;
-  if (first === undefined) return;
-  const subject = running.length === 1 ? "1 allocation has" : `${running.length} allocations have`;
+  if (!allocs.ok) return;
   const scope = namespace === "default" ? "" : ` -namespace ${namespace}`;
-  hint(context, `${subject} not ended yet; see \`drover alloc status${scope} ${shortId(first.id)}\``);
+  const hintAt = (some: readonly AllocListStub[], singular: string, plural: string): void => {
+    const [first] = some;
+    if (first === undefined) return;
+    const statement = some.length === 1 ? `1 allocation ${singular}` : `${some.length} allocations ${plural}`;
+    hint(context, `${statement}; see \`drover alloc status${scope} ${shortId(first.id)}\``);
+  };
+  const running = allocs.value.filter(({ clientStatus }) => clientStatus === "running");
+  hintAt(running, "has not ended yet", "have not ended yet");
+  hintAt(
+    await outOfReach(context, allocs.value),
+    "may still run, because the servers have lost contact with its node",
+    "may still run, because the servers have lost contact with their nodes",
+  );
+}
+
+/**
+ * Returns the allocations whose nodes may not learn of the stop. An allocation can remain lost after its node has
+ * returned and stopped it, so the nodes are checked too, if the caller may read them.
+ */
+async function outOfReach({ api }: Context, allocs: readonly AllocListStub[]): Promise<AllocListStub[]> {
+  const missing = allocs.filter(({ clientStatus }) => clientStatus === "lost" || clientStatus === "unknown");
+  if (missing.length === 0) return [];
+  const nodes = await api.list("nodes.list", NodeListStub);
+  if (!nodes.ok) return missing;
+  const connected = new Set(nodes.value.filter(({ status }) => !isSilent(status)).map(({ id }) => id));
+  return missing.filter(({ nodeId }) => !connected.has(nodeId));
 }
