@@ -5,6 +5,7 @@ import { EventBroker } from "#core/events";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, Wakeups, YieldQueue } from "#server/http";
+import { describeStall } from "#server/leader";
 import type { NodeStreams } from "#server/rpc";
 import { RequestMeter } from "#server/telemetry";
 import { openDiagnosis } from "./diagnosis-part.ts";
@@ -159,9 +160,10 @@ function parkedPerAddress(connections: number): number {
   return connections === 0 ? Number.POSITIVE_INFINITY : Math.ceil(connections * 0.75);
 }
 
-function healthOf(server: ServerPart, client: ClientNode | undefined): ReturnType<HttpPorts["agent"]["health"]> {
-  const hasLeader = server.consensus.leadership.leader !== undefined;
-  const part = { ok: hasLeader, message: hasLeader ? "ok" : noLeader.failure.message };
+export function healthOf(server: ServerPart, client: ClientNode | undefined): ReturnType<HttpPorts["agent"]["health"]> {
+  const { leadership, writeWaitMs } = server.consensus;
+  const trouble = leadership.leader === undefined ? noLeader.failure.message : describeStall(writeWaitMs);
+  const part = { ok: trouble === undefined, message: trouble ?? "ok" };
   return client ? { server: part, client: { ok: true, message: "ok" } } : { server: part };
 }
 

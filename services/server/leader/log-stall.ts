@@ -8,18 +8,25 @@ interface StallPorts {
   readonly logger: Logger;
 }
 
+/** Describes the stall of a log whose oldest write has waited for this long. Returns undefined if there is no stall. */
+export function describeStall(writeWaitMs: number): string | undefined {
+  if (writeWaitMs <= STALL_MS) return undefined;
+  return `the Raft log has not completed a write for ${STALL_MS / 1000} s, so all changes wait`;
+}
+
 /** Notices when the log keeps writes waiting. A disk that hangs reports no error, so nothing else would say why. */
 export class LogStall {
   #isStalled = false;
 
   /** Returns whether the log has stalled, and logs when a stall begins and when it ends. */
   check({ writeWaitMs, logger }: StallPorts): boolean {
-    const isStalled = writeWaitMs() > STALL_MS;
+    const stall = describeStall(writeWaitMs());
+    const isStalled = stall !== undefined;
     if (isStalled === this.#isStalled) return isStalled;
     this.#isStalled = isStalled;
     if (!isStalled) logger.log("info", "the Raft log completes writes again");
     else
-      logger.log("warn", `the Raft log has not completed a write for ${STALL_MS / 1000} s, so all changes wait`, {
+      logger.log("warn", stall, {
         hint: "check whether the disks of the servers hang, or are frozen for a backup",
       });
     return isStalled;

@@ -6,5 +6,6 @@
 export { defaultGarbageRules } from "./collect-garbage.ts";
 export { proposeWith } from "./evaluation-writes.ts";
 export { Leader, type LeaderOptions } from "./leader.ts";
+export { describeStall } from "./log-stall.ts";
 export { type NodeChange, nodeEvaluations } from "./node-evaluations.ts";
 export { SilenceWitness } from "./silence-witness.ts";
