@@ -51,10 +51,13 @@ export async function writeArchive(meta: ArchiveMeta, state: ScratchFile, target
     archive.entry({ name: SUMS, mode: 0o600 }, checksums(description, state.sha256("hex")));
     archive.finalize();
   };
+  const gzip = createGzip({ level: FASTEST_LEVEL });
+  // The target is not part of the pipeline, which would report an error of the disk only as an abort.
   await Promise.all([
     fill(),
-    pipeline(archive, createGzip({ level: FASTEST_LEVEL }), (pieces: Pieces) => target.append(pieces)),
-  ]);
+    pipeline(archive, gzip),
+    target.append(gzip.iterator({ destroyOnReturn: false })),
+  ]).finally(() => gzip.destroy());
   checkRestorable(target.bytes);
 }
 

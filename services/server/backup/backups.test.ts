@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { type Logger, ok } from "#core/base";
@@ -5,7 +6,7 @@ import type { Consensus } from "#server/consensus";
 import { realClock } from "#test/clients";
 import { ARCHIVE_VERSION, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
 import { Backups } from "./backups.ts";
-import { ScratchFile } from "./scratch-file.ts";
+import { type Pieces, ScratchFile } from "./scratch-file.ts";
 
 test("a state that is too large for a restore is not saved", async () => {
   await using state = await ScratchFile.create(tmpdir());
@@ -38,4 +39,23 @@ test("a broken upload is not blamed on the disk", async () => {
   expect(await backups.restore(upload(), false)).toMatchObject({
     failure: { code: "bad_request", message: "the upload is incomplete: aborted" },
   });
+});
+
+test("a disk that fills up in the middle of an archive is reported as the cause", async () => {
+  const [state, archive] = [ScratchFile.inMemory(), ScratchFile.inMemory()];
+  await state.append(Array.from({ length: 32 }, () => randomBytes(65_536)));
+  const full = new Error("no space left on device");
+  archive.append = async (pieces: Pieces) => {
+    for await (const piece of pieces) if (piece.length > 1000) throw full;
+  };
+  const meta = {
+    Version: ARCHIVE_VERSION,
+    ID: "",
+    Index: 1,
+    Term: 1,
+    Region: "global",
+    Created: "",
+    Size: state.bytes,
+  };
+  await expect(writeArchive(meta, state, archive)).rejects.toBe(full);
 });

@@ -4,6 +4,7 @@ import { persistForBackup } from "#core/fsm";
 import type { RootKey } from "#core/model";
 import type { Store } from "#core/store";
 import type { Consensus, Written } from "#server/consensus";
+import { isOutOfSpace } from "#server/log";
 import { ARCHIVE_VERSION, type ArchiveMeta, inspectArchive, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
 import { type Pieces, ScratchFile } from "./scratch-file.ts";
 
@@ -46,14 +47,19 @@ export class Backups {
     consensus.onLeadership(({ isEstablished }) => isEstablished && this.#cancel(consensus.store.restoration.uploadId));
   }
 
-  /** Writes the state of this server to an archive, which exists until `use` has finished. */
-  async save<T>(use: (archive: ScratchFile) => Promise<Result<T>>): Promise<Result<T>> {
+  /**
+   * Writes the state of this server to an archive, which exists until `use` has finished. If the disk is full, the
+   * archive is kept in memory. It is then refused to a caller that `needsDisk`, which could take the last room of the log.
+   */
+  async save<T>(use: (archive: ScratchFile) => Promise<Result<T>>, { needsDisk = false } = {}): Promise<Result<T>> {
+    const refusal = this.#ports.diskRefusal();
+    if (refusal && needsDisk) return refusal;
     if (this.#saves >= SAVES_MAX)
       return err("too_many", `this server is already saving ${SAVES_MAX} snapshots`, { hint: "try again later" });
     this.#saves++;
-    return this.#withScratchFile(async (archive) => {
-      await this.#write(archive);
-      return use(archive);
+    return this.#explainingErrors(async () => {
+      await using archive = await (refusal ? this.#write(ScratchFile.inMemory) : this.#writePreferringDisk(needsDisk));
+      return await use(archive);
     }).finally(() => this.#saves--);
   }
 
@@ -80,15 +86,25 @@ export class Backups {
         hint: "finish the upgrade of all servers, or remove the old one",
       });
     this.#isRestoring = true;
-    return this.#withScratchFile(async (state) => {
-      const meta = await this.#receive(upload, state, isForced);
-      return meta.ok ? this.#replicate(state, meta.value) : meta;
+    return this.#explainingErrors(async () => {
+      await using state = await ScratchFile.create(this.#ports.folder);
+      const meta = this.#ports.diskRefusal() ?? (await this.#receive(upload, state, isForced));
+      return meta.ok ? await this.#replicate(state, meta.value) : meta;
     }).finally(() => (this.#isRestoring = false));
   }
 
-  async #write(archive: ScratchFile): Promise<void> {
-    const { consensus, folder, region, clock, nextTurn } = this.#ports;
-    await using state = await ScratchFile.create(folder);
+  async #writePreferringDisk(needsDisk: boolean): Promise<ScratchFile> {
+    try {
+      return await this.#write(() => ScratchFile.create(this.#ports.folder));
+    } catch (error) {
+      if (needsDisk || !isOutOfSpace(error)) throw error;
+      return this.#write(ScratchFile.inMemory);
+    }
+  }
+
+  async #write(createFile: () => ScratchFile | Promise<ScratchFile>): Promise<ScratchFile> {
+    const { consensus, region, clock, nextTurn } = this.#ports;
+    await using state = await createFile();
     const [index, { term }, nowMs] = [consensus.store.lastIndex, consensus.status(), Math.floor(clock.nowMs())];
     using pieces = persistForBackup(consensus.store);
     for (const piece of pieces) {
@@ -97,7 +113,14 @@ export class Backups {
     }
     const origin = { Index: index, Term: term, Region: region, Created: new Date(nowMs).toISOString() };
     const meta = { Version: ARCHIVE_VERSION, ID: `${term}-${index}-${nowMs}`, Size: state.bytes, ...origin };
-    await writeArchive(meta, state, archive);
+    const archive = await createFile();
+    try {
+      await writeArchive(meta, state, archive);
+      return archive;
+    } catch (error) {
+      await archive[Symbol.asyncDispose]();
+      throw error;
+    }
   }
 
   /**
@@ -167,11 +190,10 @@ export class Backups {
       void consensus.propose({ name: "restoreCancel", payload: { uploadId } });
   }
 
-  async #withScratchFile<T>(use: (file: ScratchFile) => Promise<Result<T>>): Promise<Result<T>> {
-    const { folder, diskRefusal } = this.#ports;
+  async #explainingErrors<T>(work: () => Promise<Result<T>>): Promise<Result<T>> {
+    const { folder } = this.#ports;
     try {
-      await using file = await ScratchFile.create(folder);
-      return diskRefusal() ?? (await use(file));
+      return await work();
     } catch (error) {
       if (error instanceof FailureError) return { ok: false, failure: error.failure };
       return err("io", `a temporary copy in ${folder} cannot be completed: ${failureOf(error).message}`, {

@@ -20,6 +20,7 @@ export interface BucketOptions {
 
 /** A folder in a bucket of S3 or of a compatible store. */
 export class BucketDestination implements Destination {
+  readonly isLocal = false;
   readonly description: string;
   readonly #options: BucketOptions;
 

@@ -6,6 +6,7 @@ import type { ScratchFile } from "./scratch-file.ts";
 const UNFINISHED = ".unfinished";
 
 export class FolderDestination implements Destination {
+  readonly isLocal = true;
   readonly #folder: string;
 
   constructor(folder: string) {

@@ -12,6 +12,8 @@ const TIME_IN_NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)\.snap$/;
 
 /** The place where periodic snapshots are kept. Its methods throw on failure. */
 export interface Destination {
+  /** Whether the destination may be on the same disk as the data directory. */
+  readonly isLocal: boolean;
   readonly description: string;
   list(prefix: string, signal: AbortSignal): Promise<string[]>;
   /** Stores an archive. Its name must not appear in `list` until the whole archive is stored. */
@@ -93,11 +95,13 @@ export class BackupSchedule {
 
   async #save(name: string, signal: AbortSignal): Promise<void> {
     const { destination } = this.#options;
-    const saved = await this.#ports.backups.save((archive) =>
-      destination.put(name, archive, signal).then(
-        () => ok(archive.bytes),
-        (error: unknown) => err("io", failureOf(error).message),
-      ),
+    const saved = await this.#ports.backups.save(
+      (archive) =>
+        destination.put(name, archive, signal).then(
+          () => ok(archive.bytes),
+          (error: unknown) => err("io", failureOf(error).message),
+        ),
+      { needsDisk: destination.isLocal },
     );
     this.#ports.logger.log("info", "a snapshot was saved", {
       to: destination.description,

@@ -9,11 +9,13 @@ export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** A temporary file that has no name, so that its space is freed even if the agent is killed. */
 export class ScratchFile implements AsyncDisposable {
-  readonly #handle: FileHandle;
+  readonly #handle: FileHandle | undefined;
+  /** The content, if there is no handle. The pieces are copies, because callers may reuse their buffers. */
+  readonly #pieces: Uint8Array[] = [];
   readonly #hash = createHash("sha256");
   #bytes = 0;
 
-  private constructor(handle: FileHandle) {
+  private constructor(handle?: FileHandle) {
     this.#handle = handle;
   }
 
@@ -22,6 +24,10 @@ export class ScratchFile implements AsyncDisposable {
     const handle = await open(path, "wx+", 0o600);
     await rm(path);
     return new ScratchFile(handle);
+  }
+
+  static inMemory(this: void): ScratchFile {
+    return new ScratchFile();
   }
 
   get bytes(): number {
@@ -36,24 +42,27 @@ export class ScratchFile implements AsyncDisposable {
     for await (const piece of pieces) {
       this.#hash.update(piece);
       this.#bytes += piece.length;
-      await this.#handle.appendFile(piece);
+      if (this.#handle) await this.#handle.appendFile(piece);
+      else this.#pieces.push(Buffer.from(piece));
     }
   }
 
   appendNow(piece: Uint8Array): void {
     this.#hash.update(piece);
     this.#bytes += piece.length;
-    appendFileSync(this.#handle.fd, piece);
+    if (this.#handle) appendFileSync(this.#handle.fd, piece);
+    else this.#pieces.push(Buffer.from(piece));
   }
 
   async *read(): AsyncGenerator<Uint8Array> {
+    if (!this.#handle) return yield* this.#pieces;
     for (let offset = 0; offset < this.#bytes; offset += READ_BYTES) {
       const { buffer, bytesRead } = await this.#handle.read(Buffer.alloc(READ_BYTES), 0, READ_BYTES, offset);
       yield buffer.subarray(0, bytesRead);
     }
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#handle.close();
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#handle?.close();
   }
 }

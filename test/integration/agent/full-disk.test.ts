@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { orThrow } from "#core/base";
+import { inspectArchive } from "#server/backup";
 import { AgentProcess, killStrays, registerLargeJob, SmallDisk, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-full-disk-"));
@@ -36,6 +38,13 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     return answer;
   }
 
+  async function expectSnapshot(): Promise<void> {
+    const answer = await fetch(`${agent.address}/v1/operator/snapshot`);
+    expect(answer.status).toBe(200);
+    const { store } = orThrow(await inspectArchive([new Uint8Array(await answer.arrayBuffer())]));
+    expect(accepted.filter((id) => !store.job("default", id))).toEqual([]);
+  }
+
   test("has removed the remains of an interrupted snapshot", () => {
     expect(existsSync(join(data, "server/snapshots/0000000000000007-0000000000000001.snap.tmp"))).toBe(false);
   });
@@ -61,9 +70,17 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     expect(await agent.call(`/v1/job/${accepted[0]}`)).toMatchObject({ Stop: true });
   });
 
+  test("still saves a snapshot", expectSnapshot);
+
   test("accepts writes again when there is room", async () => {
     disk.free();
     await until("a write is accepted", async () => (await register("after")).ok);
+  });
+
+  test("saves a snapshot if the disk has filled up since the last write", async () => {
+    onTestFinished(() => disk.free());
+    disk.fill();
+    await expectSnapshot();
   });
 
   test("restarts on a full disk with every accepted job, and accepts writes once space is freed", async () => {
