@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
 import type { Job } from "#core/model";
-import { readOrSetAside } from "#client/state";
+import { createMissingFolder, readOrSetAside } from "#client/state";
 
 /** The format versions of the state files for allocations and jobs. In version 1, an allocation contained its job. */
 export const VERSIONS = { current: 2, oldest: 1 };
@@ -30,6 +30,13 @@ export class JobFiles {
     this.#logger = logger;
     this.#write = write;
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+  }
+
+  /** Creates the folder again if it was deleted, and returns whether it did. `keep` then writes each job again. */
+  recreateFolder(): boolean {
+    const isNew = createMissingFolder(this.#directory);
+    if (isNew) this.#stored.clear();
+    return isNew;
   }
 
   /** Stores the job of an allocation. Returns its key, and whether it is on disk. */

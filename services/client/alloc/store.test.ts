@@ -87,3 +87,25 @@ test("a sync that fails or takes too long ends the wait, and is logged once", as
   expect(logger.lines.at(-1)).toContain("the disk needs more than 5 s");
   rmSync(folder, { recursive: true });
 });
+
+test.each(["allocs", "jobs"])("the folder %s is restored with its files if it was deleted", (name) => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const options = { stateDirectory: folder, timers: new ManualTime(), logger: new MemoryLogger() };
+  const progress = { tasks: {}, beganAtMs: 1, isStopping: false, hasOutrun: false };
+  const add = (target: AllocStore, id: string): void => {
+    target.writeAllocation(allocationOf(id, jobOf(id, "batch", [shellTask("main", "true")])));
+    target.writeProgress(id, progress);
+  };
+  add(new AllocStore(options), "adopted");
+  const store = new AllocStore(options);
+  store.readAll();
+  for (const id of ["earlier", "removed"]) add(store, id);
+  store.remove("removed");
+  rmSync(join(folder, name), { recursive: true });
+  add(store, "later");
+  expect(store.isStored("later")).toBe(true);
+  const expected = ["adopted", "earlier", "later"].map((id) => ({ allocation: { id, job: { id } }, progress }));
+  expect(new AllocStore(options).readAll()).toMatchObject(ok(expected));
+  expect(options.logger.lines).toEqual([expect.stringContaining("was deleted")]);
+  rmSync(folder, { recursive: true });
+});

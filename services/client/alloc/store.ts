@@ -3,7 +3,14 @@ import { join } from "node:path";
 import { err, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
-import { appendChecked, overwriteChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
+import {
+  appendChecked,
+  createMissingFolder,
+  overwriteChecked,
+  readChecked,
+  readOrSetAside,
+  writeChecked,
+} from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 import { ProgressSync } from "./progress-sync.ts";
 
@@ -50,6 +57,9 @@ export class AllocStore {
   readonly #appendsLeft = new Map<string, number>();
   /** The number of ended tasks in the file of each allocation's ends. */
   readonly #endCounts = new Map<string, number>();
+  /** The newest allocations and their progress, by id. They are written again if their folder is deleted. */
+  readonly #allocations = new Map<string, Allocation>();
+  readonly #progress = new Map<string, AllocSnapshot>();
   readonly #sync: ProgressSync;
   #retry: TimerHandle | undefined;
   #isClosed = false;
@@ -63,6 +73,7 @@ export class AllocStore {
   }
 
   writeAllocation(allocation: Allocation): void {
+    this.#allocations.set(allocation.id, allocation);
     const { job, ...rest } = allocation;
     const kept = job ? this.#jobs.keep(allocation.id, job, encode) : undefined;
     const body = { jobKey: kept?.key, allocation: encode({ ...rest, job: null }) };
@@ -81,6 +92,7 @@ export class AllocStore {
    */
   writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
+    this.#progress.set(allocId, progress);
     this.#writeEnds(allocId, progress);
     if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
     this.#sync.changed(path);
@@ -92,6 +104,7 @@ export class AllocStore {
   /** Stores progress for a caller that cannot wait for free space. On a full disk, the file is overwritten in place. */
   replaceProgress(allocId: string, progress: AllocSnapshot): Result<void> {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
+    this.#progress.set(allocId, progress);
     const written = writeChecked(path, VERSIONS.current, progress);
     if (written.ok || overwriteChecked(path, VERSIONS.current, progress)) return ok(undefined);
     return err("io", written.failure.message, { hint: "free space on that disk, and try again" });
@@ -146,6 +159,8 @@ export class AllocStore {
    * The progress goes last, because that agent would run an allocation without progress again.
    */
   remove(allocId: string): void {
+    this.#allocations.delete(allocId);
+    this.#progress.delete(allocId);
     this.#appendsLeft.delete(allocId);
     this.#endCounts.delete(allocId);
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, ENDS_SUFFIX, PROGRESS_SUFFIX]) {
@@ -174,8 +189,10 @@ export class AllocStore {
       if (allocation.value === undefined) continue;
       const decoded = this.#withJob(allocId, allocation.value);
       if (!decoded.ok) return decoded;
-      if (decoded.value)
-        stored.push({ allocation: decoded.value, progress: progress.value as AllocSnapshot | undefined });
+      if (!decoded.value) continue;
+      this.#allocations.set(allocId, decoded.value);
+      if (progress.value) this.#progress.set(allocId, progress.value as AllocSnapshot);
+      stored.push({ allocation: decoded.value, progress: progress.value as AllocSnapshot | undefined });
     }
     this.#jobs.removeUnused();
     return ok(stored);
@@ -224,6 +241,7 @@ export class AllocStore {
   /** Writes a file. If that fails, it is written later, and the result is false. */
   #write(path: string, body: unknown): boolean {
     const written = writeChecked(path, VERSIONS.current, body);
+    if (!written.ok && this.#restoreFolders()) return this.#write(path, body);
     if (written.ok) this.#settle(path);
     else this.#defer(path, body);
     if (written.ok || this.#retry !== undefined || this.#isClosed) return written.ok;
@@ -232,6 +250,26 @@ export class AllocStore {
     });
     this.#retryLater();
     return false;
+  }
+
+  /**
+   * Restores folders that were deleted, and returns whether there were any. An empty folder would not be enough, because
+   * the next agent would kill the running tasks as orphans.
+   */
+  #restoreFolders(): boolean {
+    if (this.#isClosed) return false;
+    const created = [createMissingFolder(this.#directory), this.#jobs.recreateFolder()];
+    if (!created.includes(true)) return false;
+    const { logger, stateDirectory } = this.#options;
+    logger.log("warn", `the state of allocations in ${stateDirectory} was deleted, so the agent writes it again`);
+    this.#appendsLeft.clear();
+    this.#endCounts.clear();
+    for (const [allocId, allocation] of this.#allocations) {
+      this.writeAllocation(allocation);
+      const progress = this.#progress.get(allocId);
+      if (progress) this.writeProgress(allocId, progress);
+    }
+    return true;
   }
 
   /**
@@ -254,6 +292,7 @@ export class AllocStore {
 
   #retryLater(): void {
     this.#retry = this.#options.timers.after(RETRY_MS, () => {
+      this.#restoreFolders();
       for (const [path, body] of this.#unwritten) {
         if (!writeChecked(path, VERSIONS.current, body).ok) return this.#retryLater();
         this.#settle(path);

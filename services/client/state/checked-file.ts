@@ -2,6 +2,7 @@ import {
   appendFileSync,
   closeSync,
   fsyncSync,
+  mkdirSync,
   openSync,
   readFileSync,
   renameSync,
@@ -64,6 +65,19 @@ function replace(path: string, record: string, { flush }: { readonly flush: bool
     // Remove the incomplete file. On a full disk, it would use up the last free space.
     rmSync(beside, { force: true });
     return err("io", `cannot write ${path}: ${(cause as Error).message}`, { cause: cause as Error });
+  }
+}
+
+/**
+ * Creates a private folder, and returns whether it did. It creates no parents, because a data directory that was deleted
+ * has lost its lock too. Errors are left to the next write in the folder, which reports them.
+ */
+export function createMissingFolder(path: string): boolean {
+  try {
+    mkdirSync(path, { mode: 0o700 });
+    return true;
+  } catch {
+    return false;
   }
 }
 

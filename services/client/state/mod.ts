@@ -4,6 +4,7 @@
  */
 export {
   appendChecked,
+  createMissingFolder,
   overwriteChecked,
   readChecked,
   readOrSetAside,
