@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Result } from "#core/base";
 import type { LogTarget } from "#client/driver/contract";
 import type { ProcessIdentity } from "#client/process";
-import { readChecked, writeChecked } from "#client/state";
+import { createMissingFolder, readChecked, writeChecked } from "#client/state";
 import type { Endpoint } from "./endpoint.ts";
 
 const VERSIONS = { current: 1, oldest: 1 };
@@ -61,6 +61,7 @@ export class Records {
   }
 
   write<K extends keyof Kinds>(kind: K, id: string, body: Kinds[K]): Result<void> {
+    createMissingFolder(this.#directory);
     return writeChecked(this.#path(kind, id), VERSIONS.current, body);
   }
 
