@@ -46,10 +46,12 @@ export class NodeCalls {
     const requestId = uuidFrom(this.#random);
     return new Promise((resolve) => {
       const timeout = this.#timers.after(CALL_BACK_TIMEOUT_MS, () =>
-        settle(err("timeout", `the node did not call back within ${CALL_BACK_TIMEOUT_MS / 1000} s`)),
+        settle(
+          unanswered("timeout", `the node did not call back within ${CALL_BACK_TIMEOUT_MS / 1000} s`, nodeRequest),
+        ),
       );
       const onAbort = (): void => settle(err("cancelled", "the caller hung up"));
-      const onEnd = (): void => settle(err("no_path", "No path to node"));
+      const onEnd = (): void => settle(unanswered("no_path", "No path to node", nodeRequest));
       const settle: Settle = (call) => {
         timeout.cancel();
         signal.removeEventListener("abort", onAbort);
@@ -82,6 +84,23 @@ export class NodeCalls {
       stream.end();
     });
   }
+}
+
+/** Returns the failure for a request that was sent. The node may have carried it out, or may still do so. */
+function unanswered(code: "timeout" | "no_path", message: string, request: Partial<OpenRequest>): Result<never> {
+  const evidence = evidenceOf(request);
+  if (evidence === undefined) return err(code, message);
+  return err(code, `${message}; the request may or may not take effect`, {
+    hint: `look at ${evidence} before you repeat the request`,
+  });
+}
+
+/** Says where a user can see the effect of an action. Returns undefined for reads and for what is safe to repeat. */
+function evidenceOf({ restart, signal, pause, exec, meta }: Partial<OpenRequest>): string | undefined {
+  if (restart || signal || pause?.state) return "the events of the tasks in `drover alloc status`";
+  if (exec) return "the effects of the command";
+  const changesMeta = Object.keys(meta?.set ?? {}).length > 0 || (meta?.unset ?? []).length > 0;
+  return changesMeta ? "the output of `drover node meta read`" : undefined;
 }
 
 /**
