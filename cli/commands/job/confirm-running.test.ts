@@ -1,15 +1,25 @@
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { AllocListStub, Evaluation, Job } from "#core/model";
+import { AllocListStub, Evaluation, Job, TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
-import { confirmRunning } from "./confirm-running.ts";
+import { confirmRunning, followLaunch } from "./confirm-running.ts";
+import { command as scale } from "./scale.ts";
 
-/** Registers an unchanged job whose allocations are `before`, and become `later` while the command follows them. */
-async function runAgain(before: Partial<AllocListStub>[], later = before): Promise<{ code: number; text: string }> {
+const web = { id: "web", namespace: "default" };
+
+/** Returns a context for a job whose allocations are `before`, and become `later` while the command follows them. */
+function worldOf(job: Partial<Job>, before: Partial<AllocListStub>[], later = before) {
+  const reads: string[] = [];
+  const read = (endpoint: string): object => {
+    reads.push(endpoint);
+    if (endpoint === "job.scale") return { evalId: "e", warnings: "" };
+    return endpoint === "job.read" ? empty(Job, job) : empty(Evaluation, { status: "complete" });
+  };
   let [text, nowMs] = ["", 0];
   const write = (more: string): void => void (text += more);
   const list = (endpoint: string): Partial<AllocListStub>[] => {
+    if (endpoint === "jobs.list") return [web];
     if (endpoint === "job.allocations") return before;
     return endpoint === "evaluation.allocations" ? later : [];
   };
@@ -17,20 +27,24 @@ async function runAgain(before: Partial<AllocListStub>[], later = before): Promi
     empty(AllocListStub, { id: "a", createIndex: 3, desiredStatus: "run", ...known });
   const context = {
     program: "drover",
-    flags: { bool: () => false },
+    flags: { bool: () => false, text: () => undefined },
     io: { out: write, err: write },
     signal: new AbortController().signal,
     nowMs: () => nowMs,
     sleep: (durationMs: number) => Promise.resolve(void (nowMs += durationMs)),
     api: {
       call: () => Promise.resolve(ok({ body: "null" })),
-      read: (endpoint: string) =>
-        Promise.resolve(ok(endpoint === "job.read" ? empty(Job) : empty(Evaluation, { status: "complete" }))),
+      read: (endpoint: string) => Promise.resolve(ok(read(endpoint))),
       list: (endpoint: string) => Promise.resolve(ok(list(endpoint).map(complete))),
     },
   };
-  const code = await confirmRunning(context as unknown as Context, { id: "web", namespace: "default" }, 7);
-  return { code, text };
+  return { context: context as unknown as Context, reads, text: () => text };
+}
+
+/** Registers an unchanged job. */
+async function runAgain(before: Partial<AllocListStub>[], later = before): Promise<{ code: number; text: string }> {
+  const { context, text } = worldOf({}, before, later);
+  return { code: await confirmRunning(context, web, 7), text: text() };
 }
 
 test.each([
@@ -49,4 +63,15 @@ test("an unchanged job does not count as running if nothing has replaced an allo
     { id: "b", clientStatus: "running" },
   ]);
   expect(replaced.code).toBe(0);
+});
+
+test.each([
+  ["scaling", "system", (context: Context) => scale.run({ ...context, args: ["web", "1"] })],
+  ["launching", "sysbatch", (context: Context) => followLaunch(context, { ...web, type: "sysbatch" }, "e")],
+] as const)("%s a %s job reads it once, and does not call it unchanged", async (_, type, run) => {
+  const job = { type, taskGroups: [empty(TaskGroup, { count: 1 })] };
+  const { context, reads, text } = worldOf(job, [{ clientStatus: "failed" }], []);
+  expect(await run(context)).toBe(1);
+  expect(text()).toContain("These allocations of the job have failed: a");
+  expect(reads.filter((endpoint) => endpoint === "job.read")).toHaveLength(1);
 });

@@ -1,4 +1,4 @@
-import { err, product, shortId } from "#core/base";
+import { err, ok, product, type Result, shortId } from "#core/base";
 import {
   AllocListStub,
   deploymentFailureText,
@@ -23,37 +23,64 @@ export async function followUntilRunning(context: Context, job: JobName, answer:
   return code === 0 && answer.rolloutId === "" ? confirmRunning(context, job, answer.evalCreateIndex) : code;
 }
 
+/** Checks whether a registered job actually runs, and returns the exit code. */
+export function confirmRunning(context: Context, name: JobName, evalIndex: number): Promise<number> {
+  return confirm(context, () => readJob(context, name), evalIndex, explainUnchanged);
+}
+
+/** Checks whether a job runs after it was scaled. `job` is the new version. */
+export function confirmScaled(context: Context, job: Job, evalIndex: number): Promise<number> {
+  return confirm(context, async () => ok(job), evalIndex, reportFailed);
+}
+
 /**
- * Checks whether the job actually runs, and returns the exit code. This is needed because an evaluation also succeeds
- * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
- * Nomad expect exit code 0 here.
+ * Checks the allocations of a job. This is needed because an evaluation also succeeds if it had nothing to do. The check
+ * is skipped if the program was invoked as `nomad`, because scripts written for Nomad expect exit code 0 here.
  */
-export async function confirmRunning(context: Context, { id, namespace }: JobName, evalIndex: number): Promise<number> {
+async function confirm(
+  context: Context,
+  getJob: () => Promise<Result<Job>>,
+  evalIndex: number,
+  reportFailures: (context: Context, job: Job, failedIds: readonly string[]) => number | Promise<number>,
+): Promise<number> {
   if (context.program === product.compatibleName) return 0;
-  const request = { params: { id }, query: { namespace } };
-  const read = await untilAnswered(context, () => context.api.read("job.read", Job, request));
+  const read = await getJob();
   if (!read.ok) return fail(context, "Error querying job: ", read.failure);
   const job = read.value;
+  const { id, namespace } = job;
   if (job.stop || job.taskGroups?.every(({ count }) => count === 0)) return 0;
+  const request = { params: { id }, query: { namespace } };
   const allocs = await untilAnswered(context, () => context.api.list("job.allocations", AllocListStub, request));
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));
   // A system job has one instance for each node that fits, which may be none.
   if (wanted.length === 0 && isSystemJob(job)) return explainNowhere(context, id, namespace);
   if (isBatchJob(job)) hintAtFinished(context, wanted, evalIndex);
-  // Registering a job again without a change leaves its failed allocations as they are.
-  const failed = wanted.filter((alloc) => alloc.clientStatus === "failed");
-  if (failed.length === 0)
-    return (
-      (await explainFailedDeployment(context, job)) ||
-      reportRetry(context, wanted) ||
-      reportUnknown(context, wanted) ||
-      followPending(context, wanted, evalIndex)
-    );
-  const ids = failed.map((alloc) => shortId(alloc.id)).join(", ");
-  const message = `The job has not changed, so its failed allocations were not started again: ${ids}`;
+  const failedIds = wanted.filter((alloc) => alloc.clientStatus === "failed").map((alloc) => shortId(alloc.id));
+  return (
+    (await reportFailures(context, job, failedIds)) ||
+    reportRetry(context, wanted) ||
+    reportUnknown(context, wanted) ||
+    followPending(context, wanted, evalIndex)
+  );
+}
+
+function readJob(context: Context, { id, namespace }: JobName): Promise<Result<Job>> {
+  return untilAnswered(context, () => context.api.read("job.read", Job, { params: { id }, query: { namespace } }));
+}
+
+/** Registering a job again without a change leaves its failed allocations as they are. */
+async function explainUnchanged(context: Context, job: Job, failedIds: readonly string[]): Promise<number> {
+  if (failedIds.length === 0) return explainFailedDeployment(context, job);
+  const message = `The job has not changed, so its failed allocations were not started again: ${failedIds.join(", ")}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+function reportFailed(context: Context, job: Job, failedIds: readonly string[]): number {
+  if (failedIds.length === 0) return 0;
+  const message = `These allocations of the job have failed: ${failedIds.join(", ")}`;
+  return fail(context, "", err("invalid", message, { hint: `\`${whyCommand(job)}\` says why` }).failure);
 }
 
 /** Follows the evaluation of a job that `parent` has launched. That of a sysbatch job also succeeds if no node may run it. */
@@ -63,12 +90,13 @@ export async function followLaunch(context: Context, parent: FoundJob, evalId: s
   const request = { params: { id: evalId }, query: { namespace: parent.namespace } };
   const read = await untilAnswered(context, () => context.api.read("evaluation.read", Evaluation, request));
   if (!read.ok) return fail(context, "Error reading evaluation: ", read.failure);
-  return confirmRunning(context, { id: read.value.jobId, namespace: parent.namespace }, read.value.createIndex);
+  const launched = { id: read.value.jobId, namespace: parent.namespace };
+  return confirm(context, () => readJob(context, launched), read.value.createIndex, reportFailed);
 }
 
 /** Whether an allocation has done the work of an earlier version of a sysbatch job, which says nothing about this one. */
 function isEarlierWork({ type, version }: Job, { clientStatus, jobVersion }: AllocListStub): boolean {
-  return type === "sysbatch" && clientStatus === "complete" && jobVersion !== version;
+  return type === "sysbatch" && clientStatus === "complete" && jobVersion < version;
 }
 
 /** Says so if all the work was done before this command. Its output would otherwise look like that of a new run. */
