@@ -21,13 +21,13 @@ export function hasFinishedWork(
   const states = new Map(Object.entries(taskStates ?? {}));
   if ([...states.values()].some((state) => state?.failed)) return false;
   const tasks = group.tasks ?? [];
-  const succeeded = tasks.filter(({ name }) => hasSucceeded(states.get(name)));
+  const succeeded = tasks.filter(({ name }) => hasTaskSucceeded(states.get(name)));
   if (succeeded.some(({ leader }) => leader)) return true;
   return succeeded.length > 0 && tasks.every((task) => task.lifecycle !== null || succeeded.includes(task));
 }
 
 /** A task that exits with 0 after it was told to end has not succeeded, because its work was interrupted. */
-function hasSucceeded(state: TaskState | null | undefined): boolean {
+export function hasTaskSucceeded(state: TaskState | null | undefined): boolean {
   if (state?.state !== "dead") return false;
   const [last, before] = (state.events ?? []).filter(({ type }) => RUN_EVENTS.has(type)).reverse();
   if (last?.type !== "Terminated" || last.exitCode !== 0 || last.signal !== 0) return false;

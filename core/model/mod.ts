@@ -165,7 +165,7 @@ export {
   type ParameterizedJobConfigDraft,
   type PeriodicConfigDraft,
 } from "./job.ts";
-export { hasFinishedWork, MAX_RUN_EXCEEDED } from "./finished-work.ts";
+export { hasFinishedWork, hasTaskSucceeded, MAX_RUN_EXCEEDED } from "./finished-work.ts";
 export { isBatchJob, isSystemJob } from "./job-types.ts";
 export { isParameterized, isParent, isScheduled, nextPeriodicLaunchMs, PeriodicLaunch } from "./periodic-launch.ts";
 export {

@@ -75,3 +75,12 @@ test.each([
   expect(text()).toContain("These allocations of the job have failed: a");
   expect(reads.filter((endpoint) => endpoint === "job.read")).toHaveLength(1);
 });
+
+test.each([
+  ["was stopped before anything was placed", 8, [], 1],
+  ["was submitted as stopped", 7, [], 0],
+  ["was stopped after its work", 9, [{ createIndex: 8 }], 0],
+])("the exit code is right for a batch job that %s", async (_, jobModifyIndex, allocs, code) => {
+  const { context } = worldOf({ type: "batch", stop: true, jobModifyIndex }, allocs);
+  expect(await confirmRunning(context, web, 7)).toBe(code);
+});

@@ -48,10 +48,12 @@ async function confirm(
   if (!read.ok) return fail(context, "Error querying job: ", read.failure);
   const job = read.value;
   const { id, namespace } = job;
-  if (job.stop || job.taskGroups?.every(({ count }) => count === 0)) return 0;
+  const wasSubmittedStopped = job.stop && job.jobModifyIndex <= evalIndex;
+  if (wasSubmittedStopped || job.taskGroups?.every(({ count }) => count === 0)) return 0;
   const request = { params: { id }, query: { namespace } };
   const allocs = await untilAnswered(context, () => context.api.list("job.allocations", AllocListStub, request));
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
+  if (job.stop) return reportStopped(context, job, allocs.value, evalIndex);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));
   // A system job has one instance for each node that fits, which may be none.
   if (wanted.length === 0 && isSystemJob(job)) return explainNowhere(context, id, namespace);
@@ -75,6 +77,13 @@ async function explainUnchanged(context: Context, job: Job, failedIds: readonly 
   const message = `The job has not changed, so its failed allocations were not started again: ${failedIds.join(", ")}`;
   const hint = "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
+}
+
+/** Reports that another caller has stopped the job. Batch work that was placed before has already been followed. */
+function reportStopped(context: Context, job: Job, allocs: readonly AllocListStub[], evalIndex: number): number {
+  if (isBatchJob(job) && allocs.some(({ createIndex }) => createIndex > evalIndex)) return 0;
+  const hint = "`drover job history` shows when it was stopped, and `drover job start` starts it again";
+  return fail(context, "", err("invalid", "The job was stopped in the meantime", { hint }).failure);
 }
 
 function reportFailed(context: Context, job: Job, failedIds: readonly string[]): number {

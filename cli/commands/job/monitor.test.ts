@@ -110,6 +110,24 @@ describe("an allocation that the servers stop, as a drain does,", () => {
     },
   );
 
+  test.each([
+    [[], 1],
+    [["Started", "Killing", "Terminated", "Killed"], 1],
+    [["Started", "Terminated"], 0],
+  ] as const)("is judged by its events if it has ended before the first poll (%j)", async (types, code) => {
+    const main = empty(TaskState, { state: "dead", events: types.map((type) => empty(TaskEvent, { type })) });
+    const { context } = contextOf([
+      ok([{ ...stopped, jobType: "batch", clientStatus: "complete", taskStates: { main } }]),
+    ]);
+    expect(await monitorEvaluation(context, "e", false)).toBe(code);
+  });
+
+  test("does not fail the monitor of an old evaluation if it had run steadily", async () => {
+    const main = empty(TaskState, { state: "dead", startedAtMs: 1000, finishedAtMs: 60_000 });
+    const { context } = contextOf([ok([{ ...stopped, clientStatus: "complete", taskStates: { main } }])]);
+    expect(await monitorEvaluation(context, "e", false)).toBe(0);
+  });
+
   test("does not fail the command if it had finished before", async () => {
     const other = { ...pending, id: "b", clientStatus: "running" };
     const states = [pending, { ...pending, clientStatus: "complete" }, { ...stopped, clientStatus: "complete" }];

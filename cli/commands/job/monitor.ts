@@ -5,6 +5,8 @@ import {
   type ClientStatus,
   Evaluation,
   failureText,
+  hasTaskSucceeded,
+  isBatchJob,
   isEvaluationOver,
   isHeldByQuotaAlone,
   lastFailure,
@@ -140,8 +142,9 @@ class Monitor {
     const allocs = await untilAnswered(this.#context, () => this.#listAllocations());
     if (!allocs.ok) return allocs;
     for (const alloc of allocs.value) {
+      const isNew = !this.#seen.has(alloc.id);
       this.#allocation(alloc);
-      this.#noteStart(alloc);
+      this.#noteStart(alloc, isNew);
     }
     // A failed or lost allocation that was replaced in the meantime still counts as a failure of this evaluation.
     const counts = ({ id, desiredStatus, clientStatus }: AllocListStub): boolean =>
@@ -149,9 +152,10 @@ class Monitor {
     return ok(allocs.value.filter(counts));
   }
 
-  #noteStart(alloc: AllocListStub): void {
+  #noteStart(alloc: AllocListStub, isNew: boolean): void {
     const { id, desiredStatus, clientStatus, createIndex } = alloc;
-    if (createIndex < this.#createIndex || (desiredStatus !== "run" && clientStatus !== "pending")) return;
+    if (createIndex < this.#createIndex) return;
+    if (desiredStatus !== "run" && clientStatus !== "pending" && (!isNew || hasWorked(alloc))) return;
     if (desiredStatus === "run" && this.#isSettled(alloc)) this.#starting.delete(id);
     else this.#starting.add(id);
   }
@@ -295,6 +299,14 @@ class Monitor {
   #line(text: string): void {
     this.#context.io.out(`    ${timestamp(this.#context.nowMs())}: ${text}\n`);
   }
+}
+
+/** Whether a task has run steadily or has done its batch work. This judges a start that the monitor did not see. */
+function hasWorked({ jobType, taskStates, modifyTimeMs }: AllocListStub): boolean {
+  return Object.values(taskStates ?? {}).some((state) => {
+    const ranMs = state.startedAtMs ? (state.finishedAtMs || modifyTimeMs) - state.startedAtMs : 0;
+    return ranMs >= CALM_MS || (isBatchJob({ type: jobType }) && hasTaskSucceeded(state));
+  });
 }
 
 /** Whether this is the evaluation that the scheduler keeps pending while allocations wait for their predecessors. */
