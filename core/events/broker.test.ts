@@ -18,9 +18,14 @@ function world(batchesMax = 100) {
   const rows = [{ table: "jobs", id: "web", namespace: "default", kind: "upsert" }] as const;
   return {
     broker,
-    change: (allocations: number) =>
+    change: (allocations: number, entryBytes = 0) =>
       broker.changed(
-        { index: ++index, rows, allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })) },
+        {
+          index: ++index,
+          entryBytes,
+          rows,
+          allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })),
+        },
         region.store,
       ),
     subscribe: (topic: string, from: number, owner?: string): Subscription => {
@@ -119,4 +124,15 @@ test("an event shows an allocation as it was, even if it is encoded after the al
   expect(JSON.parse(event?.payload() ?? "")).toMatchObject({
     Allocation: { ID: event?.key, ClientStatus: "pending", ClientDescription: "before" },
   });
+});
+
+test("a subscriber that leaves a few large changes unread is cut off, but not one that has nothing to read", () => {
+  const { change, subscribe } = world();
+  const [slow, quick, idle] = [subscribe("Job", 0), subscribe("Job", 0), subscribe("Node", 0)];
+  for (let count = 0; count < 200; count++) {
+    change(0, 1024 * 1024);
+    orThrow(quick.take());
+  }
+  expect(slow.take()).toMatchObject({ failure: { code: "too_many" } });
+  expect(indexesOf(idle)).toEqual([]);
 });

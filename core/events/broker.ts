@@ -9,6 +9,11 @@ const SUBSCRIBERS_PER_OWNER_MAX = 64;
 /** The maximum number of events in the history, and of unread events per subscriber. */
 const EVENTS_MAX = 20_000;
 /**
+ * The maximum size of the log entries that are applied while an event stays unread. An event keeps old versions of rows
+ * in memory, such as the job of its allocation. Measuring them would be expensive, but they all came through the log.
+ */
+const LAG_BYTES_MAX = 128 * 1024 * 1024;
+/**
  * The maximum number of allocation changes per minute that are added to the history while nobody subscribes to
  * allocations. These events are expensive, because each holds a copy of its allocation.
  */
@@ -23,6 +28,7 @@ export class Subscription {
   readonly #wake: () => void;
   #unread: EventBatch[] = [];
   #count = 0;
+  #lagBytes = 0;
   #end: Result<never> | undefined;
 
   constructor(interest: Interest, fromIndex: number, wake: () => void) {
@@ -33,13 +39,20 @@ export class Subscription {
   }
 
   offer({ index, events: all }: EventBatch): void {
-    if (index < this.#fromIndex) return;
+    if (this.#end || index < this.#fromIndex) return;
     const events = all.filter(this.#isOfInterest);
     if (events.length === 0) return;
     this.#count += events.length;
-    if (this.#count > EVENTS_MAX) this.#unread = [];
-    else this.#unread.push({ index, events });
+    if (this.#count > EVENTS_MAX) return this.#cutOff(`more than ${EVENTS_MAX} events were not read in time`);
+    this.#unread.push({ index, events });
     this.#wake();
+  }
+
+  noteEntry(bytes: number): void {
+    if (this.#unread.length === 0) return;
+    this.#lagBytes += bytes;
+    if (this.#lagBytes > LAG_BYTES_MAX)
+      this.#cutOff(`the reader has fallen behind by more than ${LAG_BYTES_MAX / 1024 / 1024} MiB of changes`);
   }
 
   end(reason: string): void {
@@ -49,10 +62,14 @@ export class Subscription {
 
   take(): Result<readonly EventBatch[]> {
     if (this.#end) return this.#end;
-    if (this.#count > EVENTS_MAX)
-      return err("too_many", `more than ${EVENTS_MAX} events were not read in time; subscribe again with fewer topics`);
-    this.#count = 0;
+    this.#count = this.#lagBytes = 0;
     return ok(this.#unread.splice(0));
+  }
+
+  #cutOff(reason: string): void {
+    this.#unread = [];
+    this.#end ??= err("too_many", `${reason}; subscribe again with fewer topics`);
+    this.#wake();
   }
 }
 
@@ -75,6 +92,7 @@ export class EventBroker {
   }
 
   changed(changes: ChangeSet, store: Store): void {
+    for (const subscription of this.#subscriptions) subscription.noteEntry(changes.entryBytes ?? 0);
     const isCopied = this.#allocationReaders > 0 || this.#mayCopy(changes.allocations.length);
     if (!isCopied) this.#gapIndex = changes.index;
     const events = rowEvents(changes, store).concat(isCopied ? allocationEvents(changes, store) : []);

@@ -118,7 +118,7 @@ export class StateMachine {
     if (!entry.ok) return { changes: this.store.finish(), outcome: entry };
     const { type, version } = entry.value;
     const name = namesByNumber.get(type);
-    if (name !== undefined && version <= ENTRY_VERSION) return this.#applyCommand(entry.value, name);
+    if (name !== undefined && version <= ENTRY_VERSION) return this.#applyCommand(entry.value, name, bytes.length);
     if ((entry.value.flags & FLAG_IGNORABLE) === 0) {
       const unknown = name === undefined ? `the unknown type ${type}` : `version ${version} of type ${type}`;
       const message = `log entry ${index} has ${unknown}: this server is too old for its region`;
@@ -127,7 +127,7 @@ export class StateMachine {
     return { changes: this.store.finish(), outcome: ok({}) };
   }
 
-  #applyCommand(entry: ReadEntry, name: CommandName): Applied {
+  #applyCommand(entry: ReadEntry, name: CommandName, entryBytes: number): Applied {
     if (!isEntryTypeInUse(entry.type, this.store)) this.store.newestEntryType = entry.type;
     const payload = readBinary(commandTypes[name].payload as never, entry.content);
     if (!payload.ok) return { changes: this.store.finish(), outcome: payload };
@@ -136,7 +136,7 @@ export class StateMachine {
     applying.settle();
     if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
     // `command` comes first, because V8 would create a hidden class for every change set if it followed the spread.
-    return { changes: { command: name, ...this.store.finish() }, outcome };
+    return { changes: { command: name, entryBytes, ...this.store.finish() }, outcome };
   }
 }
 

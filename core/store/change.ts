@@ -80,6 +80,8 @@ export interface ChangeSet {
   readonly index: number;
   /** The name of the command in the log entry. */
   readonly command?: string;
+  /** The size of the log entry. */
+  readonly entryBytes?: number;
   readonly rows: readonly RowChange[];
   readonly allocations: readonly AllocationChange[];
 }
