@@ -10,9 +10,7 @@ const web = { id: "web", namespace: "default" };
 
 /** Returns a context for a job whose allocations are `before`, and become `later` while the command follows them. */
 function worldOf(job: Partial<Job>, before: Partial<AllocListStub>[], later = before) {
-  const reads: string[] = [];
   const read = (endpoint: string): object => {
-    reads.push(endpoint);
     if (endpoint === "job.scale") return { evalId: "e", warnings: "" };
     return endpoint === "job.read" ? empty(Job, job) : empty(Evaluation, { status: "complete" });
   };
@@ -38,7 +36,7 @@ function worldOf(job: Partial<Job>, before: Partial<AllocListStub>[], later = be
       list: (endpoint: string) => Promise.resolve(ok(list(endpoint).map(complete))),
     },
   };
-  return { context: context as unknown as Context, reads, text: () => text };
+  return { context: context as unknown as Context, text: () => text };
 }
 
 /** Registers an unchanged job. */
@@ -68,12 +66,11 @@ test("an unchanged job does not count as running if nothing has replaced an allo
 test.each([
   ["scaling", "system", (context: Context) => scale.run({ ...context, args: ["web", "1"] })],
   ["launching", "sysbatch", (context: Context) => followLaunch(context, { ...web, type: "sysbatch" }, "e")],
-] as const)("%s a %s job reads it once, and does not call it unchanged", async (_, type, run) => {
+] as const)("%s a %s job does not call it unchanged", async (_, type, run) => {
   const job = { type, taskGroups: [empty(TaskGroup, { count: 1 })] };
-  const { context, reads, text } = worldOf(job, [{ clientStatus: "failed" }], []);
+  const { context, text } = worldOf(job, [{ clientStatus: "failed" }], []);
   expect(await run(context)).toBe(1);
   expect(text()).toContain("These allocations of the job have failed: a");
-  expect(reads.filter((endpoint) => endpoint === "job.read")).toHaveLength(1);
 });
 
 test.each([
@@ -83,4 +80,13 @@ test.each([
 ])("the exit code is right for a batch job that %s", async (_, jobModifyIndex, allocs, code) => {
   const { context } = worldOf({ type: "batch", stop: true, jobModifyIndex }, allocs);
   expect(await confirmRunning(context, web, 7)).toBe(code);
+});
+
+test("scaling notices that the job was stopped in the meantime", async () => {
+  const job = { type: "system" as const, stop: false, jobModifyIndex: 9, taskGroups: [empty(TaskGroup, { count: 1 })] };
+  const { context, text } = worldOf(job, [{ clientStatus: "running" }], []);
+  // The command prints its first line after it has scaled the job.
+  const io = { ...context.io, out: () => void (job.stop = true) };
+  expect(await scale.run({ ...context, io, args: ["web", "1"] })).toBe(1);
+  expect(text()).toContain("stopped in the meantime");
 });

@@ -1,4 +1,4 @@
-import { err, ok, product, type Result, shortId } from "#core/base";
+import { err, product, type Result, shortId } from "#core/base";
 import {
   AllocListStub,
   deploymentFailureText,
@@ -25,12 +25,12 @@ export async function followUntilRunning(context: Context, job: JobName, answer:
 
 /** Checks whether a registered job actually runs, and returns the exit code. */
 export function confirmRunning(context: Context, name: JobName, evalIndex: number): Promise<number> {
-  return confirm(context, () => readJob(context, name), evalIndex, explainUnchanged);
+  return confirm(context, name, evalIndex, explainUnchanged);
 }
 
-/** Checks whether a job runs after it was scaled. `job` is the new version. */
-export function confirmScaled(context: Context, job: Job, evalIndex: number): Promise<number> {
-  return confirm(context, async () => ok(job), evalIndex, reportFailed);
+/** Checks whether a job runs after it was scaled or launched. */
+export function confirmChanged(context: Context, name: JobName, evalIndex: number): Promise<number> {
+  return confirm(context, name, evalIndex, reportFailed);
 }
 
 /**
@@ -39,12 +39,12 @@ export function confirmScaled(context: Context, job: Job, evalIndex: number): Pr
  */
 async function confirm(
   context: Context,
-  getJob: () => Promise<Result<Job>>,
+  name: JobName,
   evalIndex: number,
   reportFailures: (context: Context, job: Job, failedIds: readonly string[]) => number | Promise<number>,
 ): Promise<number> {
   if (context.program === product.compatibleName) return 0;
-  const read = await getJob();
+  const read = await readJob(context, name);
   if (!read.ok) return fail(context, "Error querying job: ", read.failure);
   const job = read.value;
   const { id, namespace } = job;
@@ -100,7 +100,7 @@ export async function followLaunch(context: Context, parent: FoundJob, evalId: s
   const read = await untilAnswered(context, () => context.api.read("evaluation.read", Evaluation, request));
   if (!read.ok) return fail(context, "Error reading evaluation: ", read.failure);
   const launched = { id: read.value.jobId, namespace: parent.namespace };
-  return confirm(context, () => readJob(context, launched), read.value.createIndex, reportFailed);
+  return confirmChanged(context, launched, read.value.createIndex);
 }
 
 /** Whether an allocation has done the work of an earlier version of a sysbatch job, which says nothing about this one. */

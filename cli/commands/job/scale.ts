@@ -3,7 +3,7 @@ import { isSystemJob, Job, JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, hint } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
-import { confirmScaled } from "./confirm-running.ts";
+import { confirmChanged } from "./confirm-running.ts";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 import { policyOverrideFlag } from "./policies.ts";
@@ -67,11 +67,7 @@ async function run(context: Context): Promise<number> {
   const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
   // The evaluation of a system job also succeeds if no node may run it.
   if (code !== 0 || count.value === 0 || !isSystemJob(job.value)) return code;
-  const version = job.value.version + (answer.value.jobModifyIndex === job.value.jobModifyIndex ? 0 : 1);
-  const taskGroups = (job.value.taskGroups ?? []).map((each) =>
-    each.name === group.value ? { ...each, count: count.value } : each,
-  );
-  return confirmScaled(context, { ...job.value, taskGroups, version }, answer.value.evalCreateIndex);
+  return confirmChanged(context, found.value, answer.value.evalCreateIndex);
 }
 
 function parseCount(text: string): Result<number> {
