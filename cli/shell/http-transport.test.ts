@@ -105,3 +105,15 @@ test("a request gives up on an answer that is too long, without waiting for its 
   talker.close();
   expect(answer).toMatchObject({ failure: { message: "the answer to / is longer than 4 bytes" } });
 });
+
+test("a stream can be aborted while its last piece is handled", async () => {
+  const agent = createHttpServer((_, response) => response.end("all")).listen(0, "127.0.0.1");
+  onTestFinished(() => void agent.close());
+  await once(agent, "listening");
+  const closed = new Promise((resolve) => agent.once("connection", (socket) => socket.once("close", resolve)));
+  const address = `http://127.0.0.1:${(agent.address() as AddressInfo).port}`;
+  const stop = new AbortController();
+  const answer = await new HttpTransport({ address, token: "" }).stream("/", stop.signal, () => stop.abort());
+  await closed;
+  expect(answer.ok).toBe(true);
+});

@@ -129,8 +129,10 @@ export class HttpTransport implements ApiTransport {
     return new Promise((resolve) => {
       const failed = (error: Error): void => resolve(this.#unreachable(request, error));
       // A request with a signal is a stream. It gets its own connection, because it would otherwise tie up one of the
-      // few pooled connections for a long time.
-      const agent = options.isPlain && !signal ? this.#agent : undefined;
+      // few pooled connections for a long time. It avoids Node's global pool too, because a socket that is aborted on
+      // its way back into a pool emits an error that nobody listens for.
+      const pool = options.isPlain ? this.#agent : undefined;
+      const agent = signal && !this.#unix ? false : pool;
       const call = start(
         { ...options, method: request.method, headers, agent, signal, timeout: CONNECT_TIMEOUT_MS },
         (message) => {
