@@ -108,7 +108,7 @@ function preemptedEvaluations(
 function stopBatches(store: Store, stops: readonly Stop[]): StopBatch[] {
   const batches = new Map<string, Stop[]>();
   for (const stop of stops) {
-    const key = `${stop.clientStatus ?? ""} ${stop.isEvicted ?? false} ${stop.description}`;
+    const key = `${stop.clientStatus ?? ""} ${stop.desiredStatus ?? "stop"} ${stop.description}`;
     const known = batches.get(key);
     if (known) known.push(stop);
     else batches.set(key, [stop]);
@@ -118,7 +118,7 @@ function stopBatches(store: Store, stops: readonly Stop[]): StopBatch[] {
       store,
       batch.map(({ slot }) => slot),
     ),
-    desiredStatus: batch[0]?.isEvicted ? "evict" : "stop",
+    desiredStatus: batch[0]?.desiredStatus ?? "stop",
     desiredDescription: batch[0]?.description ?? "",
     clientStatus: batch[0]?.clientStatus ?? null,
     followupEvalId: "",

@@ -1,4 +1,4 @@
-import { hasFinishedWork, isBatchJob, isSilent, type TaskGroup } from "#core/model";
+import { hasEnded, hasFinishedWork, isBatchJob, isSilent, type TaskGroup } from "#core/model";
 import { absenceEndMs, absenceRules, isMigrating, readAllocation, type Store } from "#core/store";
 
 /**
@@ -14,6 +14,11 @@ export function whereaboutsOf(store: Store, slot: number, nowMs: number): Wherea
   if (!isSilent(node.status)) return allocations.clientAt(slot) === "unknown" ? "returning" : "here";
   const endMs = absenceEndMs(store, slot, nowMs);
   return endMs !== undefined && endMs > nowMs ? "absent" : "lost";
+}
+
+/** Whether the servers no longer wait for the silent node of an allocation. */
+export function isGivenUp(store: Store, slot: number, place: Whereabouts): boolean {
+  return place === "lost" || (place === "absent" && isMigrating(store, slot));
 }
 
 /** Whether another allocation takes the place of this absent one. */
@@ -71,7 +76,7 @@ export function reunite(
   for (const original of originals) {
     const place = isDone(original) ? "here" : whereaboutsOf(store, original, options.nowMs);
     const holder = byName.get(keyOf(original));
-    if (place === "lost" || (place === "absent" && isMigrating(store, original))) lost.push(original);
+    if (isGivenUp(store, original, place)) lost.push(original);
     else if (place !== "here") away.push(original);
     else if (holder === undefined || isPreferred(store, original, holder, options)) {
       byName.set(keyOf(original), original);
@@ -109,9 +114,9 @@ function isPreferred(store: Store, original: number, replacement: number, option
 }
 
 /** Whether a batch allocation has done its work, and only tasks such as its poststop tasks are left. */
-function isFinishing(store: Store, slot: number): boolean {
+export function isFinishing(store: Store, slot: number): boolean {
   const version = store.allocations.versionAt(slot);
-  if (!isBatchJob(version.job) || store.allocations.clientAt(slot) !== "running") return false;
+  if (!isBatchJob(version.job) || hasEnded(store.allocations.clientAt(slot))) return false;
   return hasFinishedWork(version, readAllocation(store, slot).alloc.taskStates);
 }
 

@@ -1,5 +1,5 @@
 import { isMigrating, isNodeLost, type Store } from "#core/store";
-import { isReplacedWhileAbsent, isWindingDown, whereaboutsOf } from "./absence.ts";
+import { isFinishing, isGivenUp, isReplacedWhileAbsent, isWindingDown, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
 
@@ -22,9 +22,10 @@ export class Departures {
 
   #mustMove(slot: number): boolean {
     const place = whereaboutsOf(this.#store, slot, this.#nowMs);
-    if (place === "lost") return true;
-    if (isMigrating(this.#store, slot)) return place === "absent" || !isWindingDown(this.#store, slot);
-    return place === "absent" && isReplacedWhileAbsent(this.#store, slot);
+    if (place === "here" || place === "returning")
+      return isMigrating(this.#store, slot) && !isWindingDown(this.#store, slot);
+    if (isFinishing(this.#store, slot)) return false;
+    return isGivenUp(this.#store, slot, place) || isReplacedWhileAbsent(this.#store, slot);
   }
 
   /** Stops the leaving allocations, except for those that may resume when their node reconnects. */

@@ -1,6 +1,6 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
-import { type Reunion, reunite, whereaboutsOf } from "./absence.ts";
+import { isFinishing, type Reunion, reunite, whereaboutsOf } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
 import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
 import { type UpdateKind, updateKind } from "./changes.ts";
@@ -275,7 +275,8 @@ function withFinishedWork(
   const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
   const byName = new Map(finished.map((slot) => [nameOf(slot), slot]));
   for (const slot of holders)
-    if (!allocations.isLiveAt(slot) || whereaboutsOf(store, slot, nowMs) !== "lost") byName.delete(nameOf(slot));
+    if (!allocations.isLiveAt(slot) || whereaboutsOf(store, slot, nowMs) !== "lost" || isFinishing(store, slot))
+      byName.delete(nameOf(slot));
   return [...holders, ...byName.values()];
 }
 
@@ -332,8 +333,8 @@ export function kindFinder(job: Job, group: TaskGroup): (before: Job) => UpdateK
 
 /**
  * Whether a batch allocation has finished its work. A new job version does not change such an allocation, because it
- * records a past run.
+ * records a past run. A stopped allocation holds a name only if its work is finished.
  */
 function isFinished({ allocations }: Store, job: Job, slot: number): boolean {
-  return job.type === "batch" && allocations.clientAt(slot) === "complete";
+  return job.type === "batch" && (allocations.clientAt(slot) === "complete" || allocations.desiredAt(slot) !== "run");
 }

@@ -5,6 +5,7 @@ import {
   type Deployment,
   type DesiredUpdates,
   type Evaluation,
+  isBatchJob,
   isDeploymentActive,
   isSameVersion,
   isSystemJob,
@@ -44,7 +45,7 @@ import {
 } from "./rollout.ts";
 import { staggerFollowUps } from "./stagger.ts";
 import { eachInSteps, type Steps, withoutPauses } from "./steps.ts";
-import { reasons, type Stop, stopAll, stopOf, unconfirmedStops } from "./stops.ts";
+import { reasons, type Stop, stopAll, stopOf, unconfirmedCompletions, unconfirmedStops } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
@@ -247,7 +248,7 @@ class Scheduling {
     return {
       job: this.#job,
       placed: this.#placed.filter(({ placements }) => placements.length > 0),
-      stopped: [...this.#stopped.values(), ...unconfirmedStops(this.#store, this.#slots)],
+      stopped: [...this.#stopped.values(), ...unconfirmedStops(this.#store, this.#slots), ...this.#completions()],
       kept: this.#kept,
       moved: affordable.flatMap((plan) => plan.inPlace),
       absent: plans.flatMap((plan) => plan.absent),
@@ -267,6 +268,13 @@ class Scheduling {
       postponed: followUps.postponed,
       followUps: followUps.evaluations,
     };
+  }
+
+  #completions(): Stop[] {
+    if (!isBatchJob(this.#job)) return [];
+    return unconfirmedCompletions(this.#store, this.#slots, this.#input.nowMs).filter(
+      ({ slot }) => !this.#stopped.has(slot),
+    );
   }
 
   #activeDeploymentId(): string {

@@ -1,13 +1,14 @@
-import type { ClientStatus } from "#core/model";
+import type { ClientStatus, DesiredStatus } from "#core/model";
 import { isNodeLost, isStopping, type Store } from "#core/store";
+import { isFinishing, isGivenUp, whereaboutsOf } from "./absence.ts";
 
 export interface Stop {
   readonly slot: number;
   readonly description: string;
-  /** `lost` if the node can no longer report how the allocation ended. */
+  /** Set if the node can no longer report how the allocation ended. */
   readonly clientStatus: ClientStatus | null;
-  /** Whether the allocation was evicted earlier, and must keep that status. */
-  readonly isEvicted?: boolean;
+  /** Set if the allocation keeps its desired status, which otherwise becomes `stop`. */
+  readonly desiredStatus?: DesiredStatus;
 }
 
 export const reasons = {
@@ -15,6 +16,7 @@ export const reasons = {
   jobStopped: "alloc not needed due to job update",
   updated: "alloc is being updated due to job update",
   lost: "alloc is lost since its node is down",
+  finished: "alloc had finished its work when its node went down",
   migrated: "alloc is being migrated",
   rescheduled: "alloc was rescheduled because it failed",
   reunited: "alloc not needed due to disconnected client reconnect",
@@ -41,6 +43,17 @@ export function unconfirmedStops(store: Store, slots: readonly number[]): Stop[]
     .filter((slot) => isStopping(store, slot) && isNodeLost(store, slot))
     .map((slot) => ({
       ...stopOf(store, slot, store.controlAt(slot).desiredDescription),
-      isEvicted: store.allocations.desiredAt(slot) === "evict",
+      desiredStatus: store.allocations.desiredAt(slot),
     }));
+}
+
+/**
+ * Completes the batch allocations whose node was lost after it had reported their work as finished. They remain wanted,
+ * so that they count as the record of that work, and so that a node that returns lets their last tasks end as usual.
+ */
+export function unconfirmedCompletions(store: Store, slots: readonly number[], nowMs: number): Stop[] {
+  return slots
+    .filter((slot) => store.allocations.isLiveAt(slot) && isGivenUp(store, slot, whereaboutsOf(store, slot, nowMs)))
+    .filter((slot) => isFinishing(store, slot))
+    .map((slot) => ({ slot, description: reasons.finished, clientStatus: "complete", desiredStatus: "run" }));
 }

@@ -11,8 +11,10 @@ export function finishedWorkFinder(store: Store, job: Job): (slot: number) => bo
   const { allocations } = store;
   const known = new Map<Job, boolean>();
   return (slot) => {
-    if (allocations.clientAt(slot) !== "complete") return false;
-    const [before, isWanted] = [allocations.jobAt(slot), allocations.desiredAt(slot) === "run"];
+    const [client, isWanted] = [allocations.clientAt(slot), allocations.desiredAt(slot) === "run"];
+    // A stopped allocation is judged by its tasks, because its node may be lost before the last of them has ended.
+    if (isWanted ? client !== "complete" : client === "failed") return false;
+    const before = allocations.jobAt(slot);
     if (job.type !== "batch") return isWanted && job.type === "sysbatch" && isSameVersion(before, job);
     const isSameWork = known.get(before) ?? (isSameVersion(before, job) || wasOnlyScaled(store, before, job));
     known.set(before, isSameWork);

@@ -55,8 +55,11 @@ class Aftermath {
   /** Returns the allocations of a group that are still wanted, including those that have ended. */
   staying({ namespace, id }: Job, { name }: TaskGroup): number[] {
     const { allocations } = this.store;
-    const stays = (slot: number): boolean => allocations.desiredAt(slot) === "run" && !this.#leaving.has(slot);
-    return allocations.ofJob(namespace, id).filter((slot) => allocations.groupAt(slot) === name && stays(slot));
+    return allocations.ofJob(namespace, id).filter((slot) => allocations.groupAt(slot) === name && this.stays(slot));
+  }
+
+  stays(slot: number): boolean {
+    return this.store.allocations.desiredAt(slot) === "run" && !this.#leaving.has(slot);
   }
 
   placements({ name }: TaskGroup): PlannedPlacement[] {
@@ -137,8 +140,8 @@ function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const withheld = decision.withheld?.filter((each) => each.group === group.name).length ?? 0;
   const finished = allocations
     .ofJob(job.namespace, job.id)
-    .filter((slot) => allocations.desiredAt(slot) !== "run" && allocations.groupAt(slot) === group.name)
-    .filter((slot) => allocations.clientAt(slot) === "complete" && hasFinishedBeforeStop(store, slot));
+    .filter((slot) => !after.stays(slot) && allocations.groupAt(slot) === group.name)
+    .filter((slot) => hasFinishedBeforeStop(store, slot));
   const total = staying.length + finished.length + coming + withheld + (decision.queued.get(group.name) ?? 0);
   return isHeld || total >= group.count
     ? []

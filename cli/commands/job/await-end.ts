@@ -51,9 +51,9 @@ function undoneAmong(job: Job, allocations: readonly AllocListStub[]): AllocList
   return allocations.filter((each) => each.nextAllocation === "" && !done.has(workOf(each)));
 }
 
-/** An allocation is also `complete` if the servers have stopped it in the middle of its work, as a drain does. */
+/** A stopped allocation is judged by its tasks: it may be `complete` in the middle of its work, or `lost` after it. */
 function isDone(job: Job, { clientStatus, desiredStatus, taskGroup, taskStates }: AllocListStub): boolean {
-  if (clientStatus !== "complete") return false;
+  if (desiredStatus === "run") return clientStatus === "complete";
   const group = job.taskGroups?.find(({ name }) => name === taskGroup);
-  return desiredStatus === "run" || (group !== undefined && hasFinishedWork({ job, group }, taskStates));
+  return group !== undefined && hasFinishedWork({ job, group }, taskStates);
 }

@@ -161,6 +161,19 @@ describe.each([...lifecycles])("a group with %s", (_, tasks) => {
     expect(region.statuses).toEqual(["run complete"]);
   });
 
+  test.each([...disconnects])("is not replaced if its node dies after reporting the work: %s", async (_, block) => {
+    const disconnect = block && { ...block, lostAfterNs: Math.min(block.lostAfterNs, 90e9) };
+    const region = new Region("batch", { tasks, disconnect });
+    await region.start();
+    await region.join(2);
+    region.exit("main");
+    await region.report();
+    await region.loseNode();
+    await region.pass(90);
+    expect(region.statuses).toEqual(["run complete"]);
+    expect(region.store.job("default", "web")?.status).toBe("dead");
+  });
+
   test("is kept instead of its replacement if its work is finished", async () => {
     const region = new Region("batch", { tasks, disconnect: waitFor(3600) });
     await region.start();
@@ -319,4 +332,38 @@ test("work runs once if it ends while the earlier entries of a large plan wait f
   await region.applyAll();
   await reported;
   expect(region.statuses).toEqual([...Array<string>(count - 1).fill("stop lost"), "run complete"]);
+});
+
+test.each(["batch", "sysbatch"] as const)("lost %s work stays complete if its poststop task fails", async (type) => {
+  const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  const region = new Region(type, { tasks: [main, { ...other("poststop"), restartPolicy }], restartPolicy });
+  await region.start();
+  region.exit("main");
+  await region.report();
+  await region.loseNode();
+  expect(region.statuses).toEqual(["run complete"]);
+  region.exit("other", 1);
+  await region.join(1);
+  expect(region.statuses).toEqual(["run complete"]);
+});
+
+test.each([
+  ["before", "stop lost"],
+  ["after", "run complete"],
+])("finished work runs once if its node is drained %s it dies", async (moment, status) => {
+  const region = new Region("batch", { tasks: [main, other("poststop")], disconnect: waitFor(3600) });
+  const { id: nodeId } = sampleNode(1);
+  const drain = async (): Promise<void> => {
+    const drainSpec = { deadlineNs: -1, ignoreSystemJobs: false };
+    await region.nodeChanges.drain(nodeId, { nodeId, drainSpec, markEligible: false, meta: null }, "");
+    await region.pass(2);
+  };
+  await region.start();
+  if (moment === "before") await drain();
+  region.exit("main");
+  await region.report();
+  await region.loseNode();
+  if (moment === "after") await drain();
+  await region.join(2);
+  expect(region.statuses).toEqual([status]);
 });

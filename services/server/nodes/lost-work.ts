@@ -66,6 +66,7 @@ function lostWorkSlot({ allocations }: Store, id: string): number | undefined {
 function settled(store: Store, report: AllocationReport): AllocationReport | undefined {
   const { allocations } = store;
   if (isInterrupted(store, report)) return { ...report, clientStatus: "lost" };
+  if (hasFailedAfterCompletion(store, report)) return { ...report, clientStatus: "complete" };
   const slot = hasEnded(report.clientStatus) ? undefined : lostWorkSlot(store, report.id);
   if (slot === undefined) return report;
   const read = decodeBinary(AllocationDetails, report.details);
@@ -89,4 +90,10 @@ function isInterrupted(store: Store, { id, clientStatus, details }: AllocationRe
     return false;
   const read = decodeBinary(AllocationDetails, details);
   return !read.ok || !hasFinishedWork(allocations.versionAt(slot), read.value.taskStates);
+}
+
+/** Whether a node reports the failure of a remaining task before it has learned that the servers completed the work. */
+function hasFailedAfterCompletion(store: Store, { id, clientStatus }: AllocationReport): boolean {
+  const slot = clientStatus === "failed" ? store.allocations.slotOf(id) : undefined;
+  return slot !== undefined && store.controlAt(slot).desiredDescription === stopReasons.finished;
 }
