@@ -1,6 +1,6 @@
 import { open } from "node:fs/promises";
 import { dirname } from "node:path";
-import { failureOf, type Logger, type Timers } from "#core/base";
+import { failureOf, type Logger, storageHint, type Timers } from "#core/base";
 
 /** The longest time for which a report waits for the disk. */
 const WAIT_MAX_MS = 5_000;
@@ -41,7 +41,7 @@ export class ProgressSync {
     });
     if (problem !== undefined && !this.#isFailing)
       this.#logger.log("warn", `the end of allocations is reported without being synced: ${problem}`, {
-        hint: `check the disk of ${this.#directory}; after a power failure, finished tasks may start again`,
+        hint: `${storageHint(problem, `check the disk of ${this.#directory}`)}; after a power failure, finished tasks may start again`,
       });
     this.#isFailing = problem !== undefined;
   }

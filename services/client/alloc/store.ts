@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { err, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import { err, type Logger, ok, type Result, storageHint, type TimerHandle, type Timers } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
 import {
@@ -107,7 +107,7 @@ export class AllocStore {
     this.#progress.set(allocId, progress);
     const written = writeChecked(path, VERSIONS.current, progress);
     if (written.ok || overwriteChecked(path, VERSIONS.current, progress)) return ok(undefined);
-    return err("io", written.failure.message, { hint: "free space on that disk, and try again" });
+    return err("io", written.failure.message, { hint: `${storageHint(written.failure.message)}, and try again` });
   }
 
   /**
@@ -246,7 +246,7 @@ export class AllocStore {
     else this.#defer(path, body);
     if (written.ok || this.#retry !== undefined || this.#isClosed) return written.ok;
     this.#options.logger.log("error", `the state of allocations cannot be written: ${written.failure.message}`, {
-      hint: "free space on that disk; the tasks keep running, and the agent will try again",
+      hint: `${storageHint(written.failure.message)}; the tasks keep running, and the agent will try again`,
     });
     this.#retryLater();
     return false;

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Logger, ok, type Result } from "#core/base";
+import { type Logger, ok, type Result, storageHint } from "#core/base";
 import type { AllocationBatch, Lease, ServerLink } from "#client/link";
 import { readOrSetAside, writeChecked } from "#client/state";
 
@@ -155,7 +155,7 @@ export class RegionMemory {
     const written = writeChecked(this.#path, VERSIONS.current, stored);
     if (!written.ok && !this.#isUnsaved)
       this.#logger.log("error", `the state of the region cannot be written: ${written.failure.message}`, {
-        hint: "free space on that disk; until then, a restart of this agent may end tasks that the region has forgotten",
+        hint: `${storageHint(written.failure.message)}; until then, a restart of this agent may end tasks that the region has forgotten`,
       });
     this.#isUnsaved = !written.ok;
   }

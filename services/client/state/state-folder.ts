@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { failureOf, type Logger, type TimerHandle, type Timers } from "#core/base";
+import { failureOf, type Logger, storageHint, type TimerHandle, type Timers } from "#core/base";
 import { writeChecked } from "./checked-file.ts";
 
 const RETRY_MS = 3_000;
@@ -63,7 +63,7 @@ export class StateFolder {
   #save(name: string, body: object | undefined): void {
     const problem = this.#attempt(this.pathOf(name), body);
     if (problem === undefined) return void this.#unsaved.delete(name);
-    const hint = "the agent keeps trying; free some space before it restarts, or tasks will get new tokens and secrets";
+    const hint = `${storageHint(problem)}; the agent keeps trying, but if it restarts first, tasks will get new tokens and secrets`;
     if (!this.#unsaved.has(name)) this.#ports.logger.log("warn", problem, { hint });
     this.#unsaved.set(name, body);
     if (!this.#isClosed) this.#timer ??= this.#ports.timers.after(RETRY_MS, () => this.#retry());

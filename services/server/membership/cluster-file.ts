@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { crc32c, err, type Failure, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import { crc32c, err, type Failure, failure, FailureError, failureOf, ok, type Result, storageHint } from "#core/base";
 import type { Member } from "#core/gossip";
 import type { Pledge } from "#core/membership";
 import type { Configuration } from "#core/raft";
@@ -84,7 +84,9 @@ export class ClusterFile {
   }
 
   #fail(error: unknown): never {
-    const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, { hint: "check the disk of data_dir" });
+    const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, {
+      hint: storageHint(failureOf(error).message, "check the disk of data_dir"),
+    });
     this.#stop(reason);
     throw new FailureError(reason);
   }

@@ -2,10 +2,11 @@ import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
 import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type Clock, err, FailureError, failure, failureOf, ok, type Result } from "#core/base";
+import { type Clock, err, failure, FailureError, failureOf, ok, type Result, storageHint } from "#core/base";
 import { readFully, snapshotName, type SnapshotPosition, snapshotPositionOf } from "#core/log";
 
 const KEPT = 2;
+const ROOM_HINT = "make room on the disk of data_dir";
 const TEMPORARY = ".tmp";
 /** The maximum time for which pieces are produced and hashed without yielding to the event loop. */
 const SLICE_MS = 2;
@@ -98,7 +99,7 @@ export class SnapshotFolder {
       if (signal.aborted) return err("cancelled", `snapshot ${temporary}: the server is shutting down`);
       if (!(error instanceof Error && "syscall" in error)) throw error;
       return err("io", `snapshot ${temporary}: ${error.message}`, {
-        hint: "make room on the disk of data_dir; the log grows until a snapshot succeeds",
+        hint: `${storageHint(error.message, ROOM_HINT)}; the log grows until a snapshot succeeds`,
       });
     }
   }
@@ -140,7 +141,9 @@ export class SnapshotFolder {
         });
       return ok(await this.#publish(path, snapshotName(snapshot)));
     } catch (error) {
-      return err("io", `snapshot ${path}: ${failureOf(error).message}`, { hint: "make room on the disk of data_dir" });
+      return err("io", `snapshot ${path}: ${failureOf(error).message}`, {
+        hint: storageHint(failureOf(error).message, ROOM_HINT),
+      });
     }
   }
 

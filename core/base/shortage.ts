@@ -1,0 +1,15 @@
+/**
+ * Recognizes errors that mean that the machine lacks a resource. They are recognized by their text, because many come
+ * from other processes, such as the supervisor or a driver, which pass on nothing else.
+ */
+
+export function meansOutOfFiles(message: string): boolean {
+  return /\bE[MN]FILE\b|too many open files/i.test(message);
+}
+
+export const OPEN_FILES_HINT = "raise the agent's limit of open files (LimitNOFILE with systemd, or ulimit -n)";
+
+/** Returns the hint for a file that cannot be written. */
+export function storageHint(message: string, diskHint = "free space on that disk"): string {
+  return meansOutOfFiles(message) ? OPEN_FILES_HINT : diskHint;
+}
