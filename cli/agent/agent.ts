@@ -1,6 +1,7 @@
 import { type Failure, ok, type Result } from "#core/base";
 import { diagnosisOf } from "#cli/diagnosis";
 import type { AgentProcess } from "./agent-process.ts";
+import { limitConnections } from "./connection-budget.ts";
 import { checkClientOwner, devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
 import { checkDevFolders, markDevFolders } from "./dev-folders.ts";
@@ -55,11 +56,13 @@ export async function startAgent(
   const start = options.serverEnabled
     ? (await import("./server-agent.ts")).startServerAgent
     : (await import("./client-agent.ts")).startClientAgent;
+  const endLimit = limitConnections(logger);
+  const close = (): Promise<void> => measuring.close().finally(endLimit);
   const agent = await start(options, directory.value, machine);
-  if (!agent.ok) return measuring.close().then(() => agent);
+  if (!agent.ok) return close().then(() => agent);
   const leave: Agent["leave"] = async (hurry, isForGood) => {
     const left = await agent.value.leave(hurry, isForGood);
-    await measuring.close();
+    await close();
     return left;
   };
   return ok({ ...agent.value, leave });
