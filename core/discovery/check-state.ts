@@ -3,6 +3,8 @@ import type { Check } from "./check.ts";
 /** The answer of a service to a check. */
 export interface CheckAnswer {
   readonly isPassing: boolean;
+  /** True if the agent could not ask the service, so that the answer says nothing about its health. */
+  readonly isInconclusive?: boolean;
   /** The HTTP status, or 0 if there was none. */
   readonly statusCode: number;
   readonly output: string;
@@ -61,7 +63,7 @@ export function afterAnswer(
   upMs: number | undefined,
 ): CheckState {
   const { statusCode, output, isPassing } = answer;
-  if (!isPassing && isStarting(check, state, nowMs)) return { ...state, statusCode, output };
+  if (answer.isInconclusive || (!isPassing && isStarting(check, state, nowMs))) return { ...state, statusCode, output };
   const isCounted = !isPassing && check.restart !== undefined && upMs !== undefined && upMs >= check.restart.graceMs;
   return {
     ...state,

@@ -1,4 +1,4 @@
-import { failureOf, type Timers } from "#core/base";
+import { failureOf, meansOutOfFiles, type Timers } from "#core/base";
 import { scriptStatus, type WatchedCheck } from "#core/consul";
 import { formatDuration } from "#core/values";
 import type { Driver } from "#client/driver/contract";
@@ -28,28 +28,35 @@ interface ScriptHost {
 /** Runs the command of a check inside its task until the signal aborts. */
 export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promise<void> {
   const { timers, signal } = host;
+  let latest: ScriptResult | undefined;
   while (!signal.aborted) {
     const over = new AbortController();
     signal.addEventListener("abort", () => over.abort(), { signal: over.signal });
     const late = critical(`the script took more than ${formatDuration(check.timeoutMs * 1e6)}`);
     const result = await Promise.race([
-      runScript(check, host, over.signal).catch((thrown: unknown) => critical(failureOf(thrown).message)),
+      runScript(check, host, over.signal).catch((thrown: unknown) => notRun(failureOf(thrown).message)),
       sleep(timers, check.timeoutMs, over.signal).then(() => late),
     ]);
     over.abort();
-    if (!host.signal.aborted) host.report(result);
+    // The earlier result is repeated if there is no new one, because Consul fails a check that is not renewed.
+    latest = result ?? latest;
+    if (latest && !host.signal.aborted) host.report(latest);
     await sleep(timers, check.intervalMs, signal);
   }
 }
 
-async function runScript(check: WatchedCheck, host: ScriptHost, signal: AbortSignal): Promise<ScriptResult> {
+async function runScript(
+  check: WatchedCheck,
+  host: ScriptHost,
+  signal: AbortSignal,
+): Promise<ScriptResult | undefined> {
   const { script, timeoutMs: scriptTimeoutMs } = check;
   const live = host.liveTasks().find(({ task }) => task === script?.task);
   if (!live || !script) return critical("the task of the script is not running");
   if (!live.driver.exec) return critical(`the driver "${live.driver.name}" cannot run commands`);
   const request = { command: script.command, terminal: undefined, scriptTimeoutMs };
   const session = await live.driver.exec(live.runId, request, signal);
-  if (!session.ok) return critical(session.failure.message);
+  if (!session.ok) return notRun(session.failure.message);
   const { stdin, stdout, stderr, exited } = session.value;
   let output = "";
   stdin.end();
@@ -57,6 +64,11 @@ async function runScript(check: WatchedCheck, host: ScriptHost, signal: AbortSig
     stream.on("data", (chunk: Buffer) => (output += chunk.subarray(0, OUTPUT_LENGTH_MAX - output.length).toString()));
   const code = await exited;
   return { Status: scriptStatus(code), Output: output || `the script exited with code ${code}` };
+}
+
+/** A script that the agent lacks the files to start has no result, because that says nothing about the task. */
+function notRun(reason: string): ScriptResult | undefined {
+  return meansOutOfFiles(reason) ? undefined : critical(reason);
 }
 
 function critical(Output: string): ScriptResult {

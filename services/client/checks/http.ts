@@ -1,7 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import type { CheckAnswer, Probe } from "#core/discovery";
-import { reasonOf, socketAddress } from "./reason.ts";
+import { socketAddress, unreached } from "./reason.ts";
 
 type HttpProbe = Extract<Probe, { readonly kind: "http" }>;
 
@@ -22,8 +22,8 @@ export async function askHttp(probe: HttpProbe, signal: AbortSignal): Promise<Ch
   } catch (error) {
     const url = `${probe.isTls ? "https" : "http"}://${socketAddress(probe.address, probe.port)}${probe.path}`;
     const verb = probe.method.charAt(0).toUpperCase() + probe.method.slice(1).toLowerCase();
-    const reason = reasonOf(error as Error, probe.address, probe.port);
-    return { isPassing: false, statusCode: 0, output: `${verb} ${JSON.stringify(url)}: ${reason}` };
+    const answer = unreached(error as Error, probe);
+    return { ...answer, output: `${verb} ${JSON.stringify(url)}: ${answer.output}` };
   }
 }
 

@@ -1,3 +1,6 @@
+import { meansOutOfFiles } from "#core/base";
+import type { CheckAnswer, Probe } from "#core/discovery";
+
 const reasons: ReadonlyMap<string, string> = new Map([
   ["ECONNREFUSED", "connect: connection refused"],
   ["ECONNRESET", "read: connection reset by peer"],
@@ -11,6 +14,7 @@ export function socketAddress(address: string, port: number): string {
 }
 
 /** Says why a check could not reach its service, worded as in Nomad's API. */
-export function reasonOf(error: NodeJS.ErrnoException, address: string, port: number): string {
-  return `dial tcp ${socketAddress(address, port)}: ${reasons.get(error.code ?? "") ?? error.message}`;
+export function unreached({ code = "", message }: NodeJS.ErrnoException, { address, port }: Probe): CheckAnswer {
+  const output = `dial tcp ${socketAddress(address, port)}: ${reasons.get(code) ?? message}`;
+  return { isPassing: false, statusCode: 0, output, ...(meansOutOfFiles(code) && { isInconclusive: true }) };
 }

@@ -1,16 +1,16 @@
 import { connect } from "node:net";
 import type { CheckAnswer, Probe } from "#core/discovery";
-import { reasonOf } from "./reason.ts";
+import { unreached } from "./reason.ts";
 
 /** Opens a connection and closes it at once. */
-export function askTcp({ address, port }: Probe, signal: AbortSignal): Promise<CheckAnswer> {
+export function askTcp(probe: Probe, signal: AbortSignal): Promise<CheckAnswer> {
   return new Promise((resolve) => {
-    const socket = connect({ host: address, port, signal });
-    const settle = (isPassing: boolean, output: string): void => {
+    const socket = connect({ host: probe.address, port: probe.port, signal });
+    const settle = (answer: CheckAnswer): void => {
       socket.destroy();
-      resolve({ isPassing, statusCode: 0, output });
+      resolve(answer);
     };
-    socket.once("connect", () => settle(true, "nomad: tcp ok"));
-    socket.on("error", (error) => settle(false, reasonOf(error, address, port)));
+    socket.once("connect", () => settle({ isPassing: true, statusCode: 0, output: "nomad: tcp ok" }));
+    socket.on("error", (error) => settle(unreached(error, probe)));
   });
 }

@@ -1,0 +1,41 @@
+import { Socket } from "node:net";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { err } from "#core/base";
+import type { WatchedCheck } from "#core/consul";
+import { afterAnswer, type Check, newCheckState, type Probe } from "#core/discovery";
+import { Prober } from "#client/checks";
+import type { Driver } from "#client/driver/contract";
+import { ManualTime } from "#test/clients";
+import { repeatScript } from "./script-check.ts";
+
+test.each(["tcp", "http"])("a %s check does not fail because the agent cannot open a socket", async (kind) => {
+  const spy = vi.spyOn(Socket.prototype, "connect").mockImplementation(function (this: Socket) {
+    setImmediate(() => this.destroy(Object.assign(new Error("connect EMFILE"), { code: "EMFILE" })));
+    return Object.assign(this, { connecting: true });
+  });
+  onTestFinished(() => spy.mockRestore());
+  const time = new ManualTime();
+  const probe = { kind, address: "127.0.0.1", port: 1, method: "GET", path: "/", headers: {} } as Probe;
+  const answer = await new Prober(time, time).ask(probe, 1000, new AbortController().signal);
+  const check = { intervalMs: 1000, restart: { limit: 1, graceMs: 0 } } as Check;
+  const state = afterAnswer(check, newCheckState(check, 0, true), answer, 60_000, 60_000);
+  expect(state).toMatchObject({ status: "success", failures: 0, output: expect.stringContaining("EMFILE") });
+});
+
+test.each([
+  ["EMFILE", []],
+  ["ENOENT", ["critical"]],
+])("a script check that cannot start because of %s reports %j", async (code, expected) => {
+  const [timers, stop, statuses] = [new ManualTime(), new AbortController(), [] as string[]];
+  const driver: Partial<Driver> = { exec: () => Promise.resolve(err("io", `spawn /bin/sh ${code}`)) };
+  const check: Partial<WatchedCheck> = { script: { task: "main", command: [] }, timeoutMs: 1000, intervalMs: 1000 };
+  void repeatScript(check as WatchedCheck, {
+    timers,
+    signal: stop.signal,
+    liveTasks: () => [{ task: "main", runId: "run", driver: driver as Driver }],
+    report: ({ Status }) => statuses.push(Status),
+  });
+  await timers.pass(500);
+  stop.abort();
+  expect(statuses).toEqual(expected);
+});
