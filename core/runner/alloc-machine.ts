@@ -4,7 +4,8 @@ import { type EventDraft, events } from "./events.ts";
 import { type PauseState, pauseStateAt } from "./pause.ts";
 import type { TaskSpec } from "./spec.ts";
 import { type DescribedStatus, clientStatus } from "./status.ts";
-import { type TaskEffect, type TaskInput, TaskMachine, type TaskSnapshot } from "./task-machine.ts";
+import type { TaskInput } from "./task-input.ts";
+import { type TaskEffect, TaskMachine, type TaskSnapshot } from "./task-machine.ts";
 
 export type AllocTimer = "group-shutdown-delay" | "max-run" | "drain";
 

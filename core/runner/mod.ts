@@ -9,4 +9,5 @@ export { type ChecksHealth, judgeHealth } from "./health.ts";
 export { type PauseState, pauseOverrides } from "./pause.ts";
 export { type TaskSpec, taskSpec } from "./spec.ts";
 export type { DescribedStatus } from "./status.ts";
-export type { TaskEffect, TaskInput, TaskMachine, TaskTimer } from "./task-machine.ts";
+export type { TaskInput, TaskTimer } from "./task-input.ts";
+export type { TaskEffect, TaskMachine } from "./task-machine.ts";
