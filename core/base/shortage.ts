@@ -7,6 +7,10 @@ export function meansOutOfFiles(message: string): boolean {
   return /\bE[MN]FILE\b|too many open files/i.test(message);
 }
 
+export function meansOutOfSpace(message: string): boolean {
+  return /\b(ENOSPC|EDQUOT)\b|no space left on device|disk quota exceeded/i.test(message);
+}
+
 export const OPEN_FILES_HINT = "raise the agent's limit of open files (LimitNOFILE with systemd, or ulimit -n)";
 
 /** Returns the hint for a file that cannot be written. */

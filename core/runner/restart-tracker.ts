@@ -23,9 +23,11 @@ export type RestartDecision =
   | { readonly kind: "give-up"; readonly reason: string };
 
 /** The way in which a task ended, as far as it matters for a restart. */
-export type EndCause = "success" | "failure" | "unrecoverable" | "reboot";
+export type EndCause = "success" | "failure" | "unrecoverable" | "reboot" | "shortage";
 
 const JITTER = 0.25;
+/** The delay of the policy does not suit a start that waits for the node, because it may be zero or hours. */
+const SHORTAGE_DELAY_NS = 10e9;
 
 /** Counts restarts within an interval that begins with the first of them. */
 export class RestartTracker {
@@ -46,6 +48,12 @@ export class RestartTracker {
     // task while the machine was down, and the delay gives them time to tell this node.
     if (cause === "reboot")
       return { kind: "restart", delayNs: jittered(rules.delayNs, random), reason: "The machine was restarted" };
+    if (cause === "shortage")
+      return {
+        kind: "restart",
+        delayNs: jittered(SHORTAGE_DELAY_NS, random),
+        reason: "Waiting for the node to recover",
+      };
     if (cause === "success" && !rules.onSuccess) return { kind: "complete" };
     if (rules.attempts === 0) return { kind: "give-up", reason: "Policy allows no restarts" };
     if (cause === "unrecoverable") return { kind: "give-up", reason: "Error was unrecoverable" };

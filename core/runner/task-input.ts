@@ -13,6 +13,8 @@ export type TaskInput =
   | { readonly kind: "prepare-failed"; readonly event: EventDraft; readonly recoverable: boolean }
   | { readonly kind: "started"; readonly run: number }
   | { readonly kind: "start-failed"; readonly run: number; readonly message: string; readonly recoverable: boolean }
+  /** The node lacks the resources to prepare or start the task, which does not count against the restart policy. */
+  | { readonly kind: "postponed"; readonly event: EventDraft }
   /**
    * The previous agent died before the driver began the run. The hooks run again, because the machine may have been
    * restarted.

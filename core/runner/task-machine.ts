@@ -225,6 +225,8 @@ export class TaskMachine {
         return input.run === this.#run && this.#phase === "starting" ? this.#started(nowMs) : undefined;
       case "start-failed":
         return input.run === this.#run ? this.#startFailed(input.message, input.recoverable, nowMs) : undefined;
+      case "postponed":
+        return this.#postponed(input.event, nowMs);
       case "never-started":
         return this.#neverStarted();
       case "fail":
@@ -316,6 +318,12 @@ export class TaskMachine {
     if (this.#phase !== "starting") return;
     this.#emit(events.driverFailure(message), nowMs);
     this.#ended(recoverable ? "failure" : "unrecoverable", nowMs);
+  }
+
+  #postponed(event: EventDraft, nowMs: number): void {
+    if (this.#phase !== "preparing" && this.#phase !== "starting") return;
+    this.#emit(event, nowMs);
+    this.#ended("shortage", nowMs);
   }
 
   #exited(exit: Exit, nowMs: number): void {

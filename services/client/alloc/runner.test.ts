@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { err, type Logger, ok, Prng, Secret } from "#core/base";
 import {
   Allocation,
@@ -346,4 +346,52 @@ test.each([
   const runner = runWith({ ...driver, recover, exitTimeMs }, time, job);
   await time.pass(1_000);
   expect(runner.report.status.status).toBe(each.status);
+});
+
+/** Runs a job whose tasks may not restart, on a disk that becomes full after `startsMax` tasks have started. */
+async function runOutOfRoom(type: Job["type"], startsMax: number, refuser: "agent" | "driver") {
+  const [time, disk, watchers] = [new ManualTime(), { startsMax }, [] as RunWatcher[]];
+  const hasRoom = (): boolean => watchers.length < disk.startsMax;
+  const spy = vi.spyOn(AllocStore.prototype, "isStored").mockImplementation(() => refuser === "driver" || hasRoom());
+  onTestFinished(() => spy.mockRestore());
+  const failure = { message: "ENOSPC: no space left on device, write", recoverable: true };
+  const start: Driver["start"] = (_, watcher) =>
+    Promise.resolve(hasRoom() ? { ok: true, pid: watchers.push(watcher) } : { ok: false, failure });
+  const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  const last = sampleTask({ name: "last", lifecycle: { hook: "poststop", sidecar: false }, restartPolicy });
+  const job = jobWith(type, { tasks: [sampleTask({ restartPolicy }), last] });
+  const driver = { name: "raw_exec", defaultKillSignal: "SIGINT", start, release: () => Promise.resolve() };
+  // A start at the time 0 would look as if the task had never run.
+  await time.pass(1_000);
+  const runner = runWith(driver, time, job);
+  const wait = async (): Promise<void> => {
+    for (let step = 0; step < 4; step++) await time.pass(15_000);
+  };
+  await wait();
+  watchers[0]?.exited({ code: 0, signal: 0, oomKilled: false });
+  await wait();
+  return { runner, disk, wait };
+}
+
+test.each([
+  ["batch", "agent", 1, "last"],
+  ["batch", "driver", 1, "last"],
+  ["system", "agent", 0, "main"],
+] as const)("a %s task that cannot move waits until the %s has room for it", async (type, refuser, starts, task) => {
+  const { runner, disk, wait } = await runOutOfRoom(type, starts, refuser);
+  disk.startsMax++;
+  await wait();
+  expect(runner.report.taskStates[task]).toMatchObject({ state: "running", failed: false });
+});
+
+test.each(["service", "batch"] as const)("a new %s allocation fails on a full disk, so that it moves", async (type) => {
+  const { runner } = await runOutOfRoom(type, 0, "agent");
+  expect(runner.report.status.status).toBe("failed");
+});
+
+test("a stop ends the wait of a poststop task for room", async () => {
+  const { runner, wait } = await runOutOfRoom("batch", 1, "agent");
+  runner.update({ ...runner.allocation, desiredStatus: "stop" });
+  await wait();
+  expect(runner.report.taskStates["last"]?.state).toBe("dead");
 });

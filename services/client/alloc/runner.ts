@@ -470,6 +470,7 @@ export class AllocRunner {
       allocHooks: new SharedRun((all) => this.#runHooks(all)),
       proxies: this.proxies,
       inJob: () => this.#inJob(),
+      machine: this.#machine,
       feed: (task, input) => this.#feed(task, input),
       recovered: (task) => this.#transition(() => this.#machine.recovered(task, this.#nowMs)),
     };

@@ -1,7 +1,9 @@
 import { createHash } from "node:crypto";
-import { assert, failureOf, type Logger } from "#core/base";
+import { assert, failureOf, type Logger, meansOutOfFiles, meansOutOfSpace } from "#core/base";
+import { isBatchJob, isSystemJob } from "#core/model";
 import {
   type AllocEffect,
+  type AllocMachine,
   type EventDraft,
   events,
   type Exit,
@@ -46,6 +48,7 @@ export interface TaskHost {
   readonly hooks: HookRunner;
   readonly allocHooks: SharedRun;
   readonly proxies: AllocProxies;
+  readonly machine: Pick<AllocMachine, "tasks" | "isStopping">;
   inJob(): GroupInJob;
   feed(task: string, input: TaskInput): void;
   recovered(task: string): void;
@@ -228,8 +231,8 @@ export class TaskRunner implements TaskControl {
     if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
     const prepared = await this.#runHooks();
     if (!prepared.ok && !this.#machine.isEnding) {
-      const { event, message, recoverable = false } = prepared.failure;
-      return this.#refuse(event ?? events.setupFailure(message), recoverable);
+      const { message, event = events.setupFailure(message), recoverable = false } = prepared.failure;
+      return this.#waitsForNode(message) ? this.#feed({ kind: "postponed", event }) : this.#refuse(event, recoverable);
     }
     const lost = this.hasStarted ? [] : lostVariables(this.#inJob(), this.#host.environment);
     if (lost.length > 0) this.#note(events.driverMessage(lostMessage(lost)));
@@ -238,6 +241,22 @@ export class TaskRunner implements TaskControl {
 
   #refuse(event: EventDraft, recoverable: boolean): void {
     this.#feed({ kind: "prepare-failed", event, recoverable });
+  }
+
+  /**
+   * Whether a start has failed through the fault of the node, and failing the allocation would do harm: it would not be
+   * replaced, or its work would be repeated. Any other allocation is better off on another node. One that is stopping or
+   * has failed does not wait, because it would hold up its replacement and the removal of its files.
+   */
+  #waitsForNode(reason: string): boolean {
+    if (reason !== NO_ROOM.message && !meansOutOfSpace(reason) && !meansOutOfFiles(reason)) return false;
+    const { machine } = this.#host;
+    const states = [...machine.tasks].map(({ state }) => state);
+    if (machine.isStopping || states.some(({ failed }) => failed)) return false;
+    const { job, group } = this.#host.inJob();
+    const isNeverReplaced = group.reschedulePolicy?.attempts === 0 && !group.reschedulePolicy.unlimited;
+    const hasRun = states.some(({ startedAtMs }) => (startedAtMs ?? 0) > 0);
+    return isSystemJob(job) || (hasRun && (isBatchJob(job) || isNeverReplaced));
   }
 
   async #runHooks(): Promise<HookResult> {
@@ -278,6 +297,8 @@ export class TaskRunner implements TaskControl {
     if (this.#machine.run === run) this.#starting = undefined;
     // If a stop is waiting for a run that has already exited, only the exit is reported, so that nothing is killed.
     if (started.ok && this.#machine.isEnding && this.driver.exitTimeMs?.(this.runId(run)) !== undefined) return;
+    if (!started.ok && this.#machine.run === run && this.#waitsForNode(started.failure.message))
+      return this.#feed({ kind: "postponed", event: events.driverFailure(started.failure.message) });
     this.#feed(started.ok ? { kind: "started", run } : { kind: "start-failed", run, ...started.failure });
   }
 
