@@ -6,6 +6,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { packEntries } from "#core/raft";
 import { openLog, type LogHandle } from "#server/log";
 import { RawLog } from "./raw-log.ts";
 
@@ -64,7 +65,7 @@ class WorkerLog {
       data: this.#data,
     }));
     const rest = { truncateAfter: undefined, reset: undefined, hardState: undefined };
-    this.#log?.append({ epoch: this.#index, index: this.#index, term: 1, ...rest, entries });
+    this.#log?.append({ epoch: this.#index, index: this.#index, term: 1, ...rest, runs: packEntries(entries) });
   }
 
   async close(): Promise<void> {

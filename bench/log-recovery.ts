@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32c } from "#core/base";
 import { LogWriter, recoverLog } from "#core/log";
+import { packEntries } from "#core/raft";
 import { RealDisk } from "#server/log";
 
 const identity = { clusterId: "bench", serverId: "bench", incarnation: 1 };
@@ -31,7 +32,10 @@ function fill(disk: RealDisk, bytes: number): number {
       kind: "command" as const,
       data,
     }));
-    writer.write([{ epoch, truncateAfter: undefined, reset: undefined, hardState: undefined, entries }], 0);
+    writer.write(
+      [{ epoch, truncateAfter: undefined, reset: undefined, hardState: undefined, runs: packEntries(entries) }],
+      0,
+    );
     writer.sync();
   }
   return index;

@@ -8,6 +8,7 @@ import {
   bootstrap,
   configurationOf,
   defaultLimits,
+  entryCount,
   type Message,
   type PersistEffect,
   Raft,
@@ -80,7 +81,7 @@ class Trio {
     for (const effect of effects) {
       if (effect.type === "send") this.#queue.push(effect.message);
       else if (effect.type === "persist") this.#pending.push({ id, effect });
-      else if (effect.type === "apply" && id === "a") this.committed += effect.entries.length;
+      else if (effect.type === "apply" && id === "a") this.committed += entryCount(effect.runs);
     }
   }
 }

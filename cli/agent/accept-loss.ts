@@ -68,7 +68,7 @@ class Acceptance {
     const writer = new LogWriter(disk, { identity: identity.value, segmentBytes: SEGMENT_BYTES }, accepted, nowMs);
     if (recovery.end.index < snapshot.index) {
       const reset = { index: snapshot.index, term: snapshot.term };
-      writer.write([{ epoch: 0, truncateAfter: undefined, reset, hardState: undefined, entries: [] }], nowMs);
+      writer.write([{ epoch: 0, truncateAfter: undefined, reset, hardState: undefined, runs: [] }], nowMs);
       writer.sync();
     }
     disk.close();

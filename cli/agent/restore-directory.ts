@@ -81,7 +81,7 @@ function beginLogAfterSnapshot(directory: DataDirectory): void {
     const { recovery } = orThrow(collectLog(disk, identity, 0));
     const writer = new LogWriter(disk, { identity, segmentBytes: SEGMENT_BYTES }, recovery, nowMs);
     const hardState = { term: POSITION.term, vote: undefined, mustReach: 0 };
-    writer.write([{ epoch: 0, truncateAfter: undefined, reset: POSITION, hardState, entries: [] }], nowMs);
+    writer.write([{ epoch: 0, truncateAfter: undefined, reset: POSITION, hardState, runs: [] }], nowMs);
     writer.sync();
   } finally {
     disk.close();

@@ -149,7 +149,15 @@ export class FixedWidthReader {
 
   /** Returns a view into the buffer, not a copy. */
   blob(): Uint8Array {
-    const length = this.u32();
+    return this.#slice(this.u32());
+  }
+
+  /** Returns a view of all remaining bytes. */
+  rest(): Uint8Array {
+    return this.#slice(this.left);
+  }
+
+  #slice(length: number): Uint8Array {
     const at = this.#take(length);
     return at === undefined ? new Uint8Array(0) : this.#bytes.subarray(at, at + length);
   }

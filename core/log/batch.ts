@@ -1,6 +1,6 @@
-import { assert } from "#core/base";
+import type { EntryRun } from "#core/raft";
 import type { ByteView } from "./bytes.ts";
-import { type EntryRecords, entryRecordsOf, type LogEntry } from "./entry-records.ts";
+import { entryRecordsBytes, writeEntryRecords } from "./entry-records.ts";
 import { HARD_STATE_BYTES, type StoredHardState, writeHardState } from "./hard-state.ts";
 import { alignedBytes, RECORD_HEADER_BYTES, type RecordKind, sealRecord, writeRecordHeader } from "./record.ts";
 import type { Attested } from "./segment.ts";
@@ -16,16 +16,7 @@ export interface LogBatch {
   readonly hardState:
     | { readonly term: number; readonly vote: string | undefined; readonly mustReach: number }
     | undefined;
-  readonly entries: readonly LogEntry[];
-}
-
-/** A batch whose entries are already encoded as records. */
-export interface LaidOutBatch extends Omit<LogBatch, "entries"> {
-  readonly records: EntryRecords;
-}
-
-export function layOutBatch(batch: LogBatch): LaidOutBatch {
-  return { ...batch, records: entryRecordsOf(batch.entries) };
+  readonly runs: readonly EntryRun[];
 }
 
 /**
@@ -39,8 +30,9 @@ const INDEX_TERM_BYTES = 16;
 export const BATCH_HEADER_BYTES = alignedBytes(BATCH_BODY_BYTES);
 export const MARKER_BYTES = alignedBytes(MARKER_BODY_BYTES);
 
-export function encodedBytes(batch: LaidOutBatch): number {
-  let bytes = batch.records.bytes.length;
+export function encodedBytes(batch: LogBatch): number {
+  let bytes = 0;
+  for (const run of batch.runs) bytes += entryRecordsBytes(run);
   if (batch.truncateAfter !== undefined) bytes += alignedBytes(INDEX_TERM_BYTES);
   if (batch.reset !== undefined) bytes += alignedBytes(INDEX_TERM_BYTES);
   if (batch.hardState !== undefined) bytes += alignedBytes(HARD_STATE_BYTES);
@@ -80,22 +72,17 @@ export class RecordEncoder {
    * Writes the records of a batch. The hard state comes before the entries, so that the term on disk is never older
    * than the entries.
    */
-  batch(batch: LaidOutBatch, hardState: StoredHardState | undefined): void {
+  batch(batch: LogBatch, hardState: StoredHardState | undefined): void {
     if (batch.reset !== undefined) this.#indexAndTerm("reset", batch.reset.index, batch.reset.term);
     if (batch.truncateAfter !== undefined) this.#indexAndTerm("truncate", batch.truncateAfter, 0);
     if (hardState !== undefined) {
       writeHardState(this.#view, this.offset + RECORD_HEADER_BYTES, hardState);
       this.#seal("hardState", HARD_STATE_BYTES);
     }
-    this.#records(batch.records);
-  }
-
-  #records({ bytes, count }: EntryRecords): void {
-    const end = this.offset + bytes.length;
-    this.#view.bytes.set(bytes, this.offset);
-    for (let sealed = 0; sealed < count; sealed++) this.offset = sealRecord(this.#view, this.offset, this.#seed);
-    assert(this.offset === end, "the records of the entries are contiguous");
-    this.count += count;
+    for (const run of batch.runs) {
+      this.offset = writeEntryRecords(run, this.#view, this.offset, this.#seed);
+      this.count += run.count;
+    }
   }
 
   #indexAndTerm(kind: "reset" | "truncate", index: number, term: number): void {

@@ -1,12 +1,12 @@
 import { ok, type Result } from "#core/base";
-import type { LogEntry } from "./entry-records.ts";
+import type { Entry } from "#core/raft";
 import type { Disk, LogIdentity } from "./disk.ts";
 import { type LogVisitor, type Recovery, recoverLog } from "./recover.ts";
 
 export interface CollectedLog {
   readonly recovery: Recovery;
   /** The entries after `recovery.baseIndex`, copied out of the files. */
-  readonly entries: readonly LogEntry[];
+  readonly entries: readonly Entry[];
 }
 
 /** Recovers the log with all its entries in memory, which is the form that core/raft needs. */
@@ -21,7 +21,7 @@ export function collectLog(
 }
 
 class Collector implements LogVisitor {
-  readonly entries: LogEntry[] = [];
+  readonly entries: Entry[] = [];
   #baseIndex = 0;
 
   begin(index: number): void {
@@ -29,7 +29,7 @@ class Collector implements LogVisitor {
     this.entries.length = 0;
   }
 
-  entry(index: number, term: number, kind: LogEntry["kind"], data: Uint8Array): void {
+  entry(index: number, term: number, kind: Entry["kind"], data: Uint8Array): void {
     this.entries.push({ index, term, kind, data: data.slice() });
   }
 

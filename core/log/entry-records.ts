@@ -1,69 +1,37 @@
-import { assert } from "#core/base";
-import { ByteView } from "./bytes.ts";
-import { alignedBytes, ENTRY_PREFIX_BYTES, RECORD_HEADER_BYTES, writeRecordHeader } from "./record.ts";
+import { type EntryRun, PACKED_HEAD_BYTES, packedEnd } from "#core/raft";
+import type { ByteView } from "./bytes.ts";
+import { alignedBytes, ENTRY_PREFIX_BYTES, RECORD_HEADER_BYTES, sealRecord, writeRecordHeader } from "./record.ts";
 
-export type LogEntryKind = "command" | "noop" | "configuration";
-
-/** An entry of the log. The log does not interpret its data. */
-export interface LogEntry {
-  readonly index: number;
-  readonly term: number;
-  readonly kind: LogEntryKind;
-  readonly data: Uint8Array;
+/** Returns the size of the records that the entries of a run become. */
+export function entryRecordsBytes({ bytes }: EntryRun): number {
+  let total = 0;
+  for (let at = 0, end = 0; at < bytes.length; at = end) {
+    end = packedEnd(bytes, at);
+    total += alignedBytes(ENTRY_PREFIX_BYTES + end - at - PACKED_HEAD_BYTES);
+  }
+  return total;
 }
 
 /**
- * Entries encoded as records that lack only their checksums. One thread encodes them in shared memory; another thread
- * copies them as one block and adds the checksums.
+ * Writes a record for each entry of a run, and returns the offset after the last one. The run is first copied to the
+ * end of the buffer as one block, because moves within a buffer are much cheaper than many small copies into it. The
+ * buffer must therefore have room for both the records and the run.
  */
-export interface EntryRecords {
-  readonly bytes: Uint8Array;
-  readonly count: number;
-  readonly firstIndex: number;
-  readonly lastIndex: number;
-  readonly lastTerm: number;
-}
-
-export const noEntryRecords: EntryRecords = {
-  bytes: new Uint8Array(0),
-  count: 0,
-  firstIndex: 0,
-  lastIndex: 0,
-  lastTerm: 0,
-};
-
-export function entryRecordsBytes(entries: readonly LogEntry[]): number {
-  let bytes = 0;
-  for (const entry of entries) bytes += alignedBytes(ENTRY_PREFIX_BYTES + entry.data.length);
-  return bytes;
-}
-
-/** Encodes entries into `target`, whose length must be exactly `entryRecordsBytes(entries)`. */
-export function layOutEntries(entries: readonly LogEntry[], target: Uint8Array): EntryRecords {
-  const first = entries[0];
-  const last = entries.at(-1);
-  if (first === undefined || last === undefined) return noEntryRecords;
-  const view = new ByteView(target);
-  let offset = 0;
-  for (let position = 0; position < entries.length; position++) {
-    const entry = entries[position] as LogEntry;
-    if (entry.index !== first.index + position) assert(false, `entry ${entry.index} is not in order`);
-    offset = layOut(entry, view, offset);
+export function writeEntryRecords(run: EntryRun, view: ByteView, start: number, seed: number): number {
+  const { bytes } = view;
+  // V8 copies from shared memory byte by byte unless both sides are aligned.
+  let at = (bytes.length - run.bytes.length) & ~7;
+  let offset = start;
+  bytes.set(run.bytes, at);
+  for (let position = 0; position < run.count; position++) {
+    const dataAt = at + PACKED_HEAD_BYTES;
+    const bodyAt = offset + RECORD_HEADER_BYTES;
+    at = packedEnd(bytes, at);
+    writeRecordHeader(view, offset, run.kind, ENTRY_PREFIX_BYTES + at - dataAt);
+    view.setU64(bodyAt, run.firstIndex + position);
+    view.setU64(bodyAt + 8, run.term);
+    bytes.copyWithin(bodyAt + ENTRY_PREFIX_BYTES, dataAt, at);
+    offset = sealRecord(view, offset, seed);
   }
-  assert(offset === target.length, "the records have the size that was computed");
-  const { index: firstIndex } = first;
-  return { bytes: target, count: entries.length, firstIndex, lastIndex: last.index, lastTerm: last.term };
-}
-
-function layOut({ index, term, kind, data }: LogEntry, view: ByteView, offset: number): number {
-  const bodyAt = offset + RECORD_HEADER_BYTES;
-  const end = writeRecordHeader(view, offset, kind, ENTRY_PREFIX_BYTES + data.length);
-  view.setU64(bodyAt, index);
-  view.setU64(bodyAt + 8, term);
-  view.bytes.set(data, bodyAt + ENTRY_PREFIX_BYTES);
-  return end;
-}
-
-export function entryRecordsOf(entries: readonly LogEntry[]): EntryRecords {
-  return layOutEntries(entries, new Uint8Array(entryRecordsBytes(entries)));
+  return offset;
 }

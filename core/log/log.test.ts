@@ -12,6 +12,7 @@ import {
   SPARES_MAX,
   verifyLog,
 } from "#core/log";
+import { packEntries, unpackEntries } from "#core/raft";
 import { SimulatedDisk } from "#test/sim";
 
 const identity = { clusterId: "c", serverId: "s", incarnation: 1 };
@@ -39,7 +40,14 @@ function batch(epoch: number, from: number, count: number, extra: Partial<LogBat
     kind: "command" as const,
     data: utf8Encode(`entry ${from + offset}`.padEnd(100, ".")),
   }));
-  return { epoch, truncateAfter: undefined, reset: undefined, hardState: undefined, entries, ...extra };
+  return {
+    epoch,
+    truncateAfter: undefined,
+    reset: undefined,
+    hardState: undefined,
+    runs: packEntries(entries),
+    ...extra,
+  };
 }
 
 function append(writer: LogWriter, ...batches: LogBatch[]): void {
@@ -69,7 +77,7 @@ describe("the log", () => {
       [2, 1, "command"],
       [3, 1, "command"],
     ]);
-    expect(entries[2]!.data).toEqual(batch(2, 3, 1).entries[0]!.data);
+    expect(entries[2]!.data).toEqual(unpackEntries(batch(2, 3, 1).runs)[0]!.data);
     expect(recovery.hardState).toMatchObject(hardState);
     expect(recovery.findings).toEqual([]);
   });
@@ -469,7 +477,7 @@ it("reading 2,000 mutated logs neither throws nor yields an entry that was never
   for (let epoch = 1; epoch <= 12; epoch++) append(writer, batch(epoch, epoch * 2 - 1, 2));
   const names = disk.list();
   const originals = names.map((name) => disk.read(name, 0, disk.size(name)!));
-  const texts = new Set(Array.from({ length: 24 }, (_, at) => batch(1, at + 1, 1).entries[0]!.data.join()));
+  const texts = new Set(Array.from({ length: 24 }, (_, at) => unpackEntries(batch(1, at + 1, 1).runs)[0]!.data.join()));
   const random = new Prng(5);
   for (let round = 0; round < 2_000; round++) {
     for (let flips = 1 + random.below(4); flips > 0; flips--) {

@@ -10,11 +10,10 @@
  * batch was written. Its records follow, and a marker is added once the batch itself is durable. Every checksum is
  * seeded with the cluster, the server and the segment, so that old records in a recycled file are never accepted.
  */
-export { type LaidOutBatch, layOutBatch, type LogBatch } from "./batch.ts";
+export type { LogBatch } from "./batch.ts";
 export { readSegmentHeaders } from "./chain.ts";
 export { type CollectedLog, collectLog } from "./collect.ts";
 export { type Disk, type LogIdentity, segmentName, SLOTS_NAME, spareName, SPARES_MAX } from "./disk.ts";
-export { type EntryRecords, entryRecordsBytes, layOutEntries, type LogEntry } from "./entry-records.ts";
 export { readFully, snapshotName, type SnapshotPosition, snapshotPositionOf } from "./files.ts";
 export { MUST_REACH_NEVER } from "./hard-state.ts";
 export { type InspectedRecord, inspectLog, type InspectSummary, verifyLog } from "./inspect.ts";

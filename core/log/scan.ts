@@ -1,7 +1,7 @@
+import type { EntryKind } from "#core/raft";
 import { BATCH_BODY_BYTES, BATCH_HEADER_BYTES, MARKER_BODY_BYTES, MARKER_BYTES, readAttested } from "./batch.ts";
 import type { ByteView } from "./bytes.ts";
 import type { Read } from "./disk.ts";
-import type { LogEntryKind } from "./entry-records.ts";
 import { HARD_STATE_BYTES, readHardState, type StoredHardState } from "./hard-state.ts";
 import {
   alignedBytes,
@@ -17,7 +17,7 @@ import { Window } from "./window.ts";
 
 /** Receives the records of a segment in the order of the file. Bytes are valid only during the call. */
 export interface RecordVisitor {
-  entry(index: number, term: number, kind: LogEntryKind, data: Uint8Array, offset: number): void;
+  entry(index: number, term: number, kind: EntryKind, data: Uint8Array, offset: number): void;
   truncate(index: number): void;
   reset(index: number, term: number): void;
   hardState(state: StoredHardState): void;

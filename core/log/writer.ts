@@ -1,13 +1,6 @@
 import { assert, type Buggify, type ChecksumMemory, neverBuggify, plainMemory } from "#core/base";
-import {
-  BATCH_HEADER_BYTES,
-  encodedBytes,
-  type LaidOutBatch,
-  layOutBatch,
-  type LogBatch,
-  MARKER_BYTES,
-  RecordEncoder,
-} from "./batch.ts";
+import { lastIndexOf } from "#core/raft";
+import { BATCH_HEADER_BYTES, encodedBytes, type LogBatch, MARKER_BYTES, RecordEncoder } from "./batch.ts";
 import { ByteView } from "./bytes.ts";
 import { type Disk, type LogIdentity, segmentName, SLOTS_NAME, spareName, SPARES_MAX } from "./disk.ts";
 import type { StoredHardState } from "./hard-state.ts";
@@ -46,7 +39,7 @@ const FIRST_BUFFER_BYTES = 64 * 1024;
  */
 const FRAME_BYTES = MARKER_BYTES + BATCH_HEADER_BYTES + MARKER_BYTES;
 
-function contentBytes(batches: readonly LaidOutBatch[]): number {
+function contentBytes(batches: readonly LogBatch[]): number {
   return batches.reduce((sum, batch) => sum + encodedBytes(batch), 0);
 }
 
@@ -147,11 +140,6 @@ export class LogWriter {
 
   /** Writes all batches with a single write. A `sync` must follow before the next call. */
   write(batches: readonly LogBatch[], nowMs: number): void {
-    this.writeLaidOut(batches.map(layOutBatch), nowMs);
-  }
-
-  /** Does the same as `write` for batches that another thread has already encoded. */
-  writeLaidOut(batches: readonly LaidOutBatch[], nowMs: number): void {
     assert(this.#pendingEpoch === undefined, "a sync follows every write");
     assert(batches.length > 0, "there is something to write");
     const content = contentBytes(batches);
@@ -160,11 +148,11 @@ export class LogWriter {
     const total = this.#encode(batches, content, nowMs);
     this.#disk.write(this.#name, this.#offset, this.#buffer.bytes.subarray(0, total));
     this.#offset += total;
-    this.#pendingEpoch = (batches.at(-1) as LaidOutBatch).epoch;
+    this.#pendingEpoch = (batches.at(-1) as LogBatch).epoch;
   }
 
   /** Returns the free disk space in bytes that writing these batches needs, or 0 if they fit into existing files. */
-  bytesNeeded(batches: readonly LaidOutBatch[]): number {
+  bytesNeeded(batches: readonly LogBatch[]): number {
     const { segmentBytes } = this.#options;
     const content = contentBytes(batches);
     if (batches.length > 0 && this.#hasRoomFor(content)) return 0;
@@ -221,10 +209,11 @@ export class LogWriter {
    * Encodes the marker of the previous batch, if it has not been written yet, and the new batch. Returns the size of
    * both.
    */
-  #encode(batches: readonly LaidOutBatch[], content: number, nowMs: number): number {
+  #encode(batches: readonly LogBatch[], content: number, nowMs: number): number {
     const headerAt = this.#isMarkerDue ? MARKER_BYTES : 0;
     const total = headerAt + BATCH_HEADER_BYTES + content;
-    if (this.#buffer.bytes.length < total) this.#buffer = this.#bufferOf(total * 2);
+    // The second half of the buffer holds the packed entries while they are turned into records.
+    if (this.#buffer.bytes.length < total * 2) this.#buffer = this.#bufferOf(total * 3);
     if (this.#isMarkerDue) new RecordEncoder(this.#buffer, 0, this.#seed).marker(this.#durable);
     this.#isMarkerDue = false;
     const encoder = new RecordEncoder(this.#buffer, headerAt + BATCH_HEADER_BYTES, this.#seed);
@@ -236,17 +225,16 @@ export class LogWriter {
     return total;
   }
 
-  #encodeBatch(encoder: RecordEncoder, batch: LaidOutBatch): void {
+  #encodeBatch(encoder: RecordEncoder, batch: LogBatch): void {
     if (batch.hardState !== undefined) {
       this.#hardState = { ...batch.hardState, generation: this.#hardState.generation + 1 };
       this.#isSlotDirty = true;
     }
     if (batch.reset !== undefined) this.#moveTo(batch.reset.index, batch.reset.term);
     if (batch.truncateAfter !== undefined) this.#moveTo(batch.truncateAfter, 0);
-    const { count, firstIndex, lastIndex, lastTerm } = batch.records;
-    if (count > 0) {
-      assert(firstIndex === this.#index + 1, () => `entry ${firstIndex} does not follow ${this.#index}`);
-      this.#moveTo(lastIndex, lastTerm);
+    for (const run of batch.runs) {
+      assert(run.firstIndex === this.#index + 1, () => `entry ${run.firstIndex} does not follow ${this.#index}`);
+      this.#moveTo(lastIndexOf(run), run.term);
     }
     encoder.batch(batch, batch.hardState === undefined ? undefined : this.#hardState);
   }

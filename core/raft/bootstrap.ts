@@ -1,4 +1,5 @@
 import { type Configuration, encodeConfiguration } from "./configuration.ts";
+import { packEntries } from "./entry-run.ts";
 import type { RecoveredState } from "./options.ts";
 import type { Server } from "./server.ts";
 
@@ -21,7 +22,7 @@ export function beginLog(server: Server, configuration: Configuration): void {
   if (server.configurations.current.members.length > 0) return;
   const { entries, hardState } = bootstrap(configuration, server.snapshot);
   if (server.term === 0) server.setTerm(hardState.term, undefined);
-  server.log.append(entries);
-  for (const entry of entries) server.configurations.append(entry);
-  server.persist({ entries });
+  const runs = packEntries(entries);
+  server.append(runs);
+  server.persist({ runs });
 }

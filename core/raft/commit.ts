@@ -1,5 +1,6 @@
 import { assert } from "#core/base";
-import { entryBytes } from "./entry.ts";
+import { ENTRY_OVERHEAD_BYTES } from "./entry.ts";
+import { runBytes } from "./entry-run.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Server } from "./server.ts";
 
@@ -17,12 +18,12 @@ export function applyCommitted(server: Server): void {
   const to = Math.min(server.commitIndex, server.writes.durableIndex);
   if (to <= server.appliedIndex) return;
   const before = server.log.appliedBytes;
-  const entries = server.log.takeApplied(server.appliedIndex + 1, to);
+  const runs = server.log.takeApplied(server.appliedIndex + 1, to);
   server.appliedSinceReleaseBytes += server.log.appliedBytes - before;
   server.appliedIndex = to;
-  server.emit({ type: "apply", term: server.term, index: to, epoch: server.writes.epoch, entries });
+  server.emit({ type: "apply", term: server.term, index: to, epoch: server.writes.epoch, runs });
   if (server.leadership === undefined) return;
-  for (const entry of entries) server.leadership.uncommittedBytes -= entryBytes(entry);
+  for (const run of runs) server.leadership.uncommittedBytes -= runBytes(run, ENTRY_OVERHEAD_BYTES);
   server.leadership.uncommittedBytes = Math.max(0, server.leadership.uncommittedBytes);
 }
 

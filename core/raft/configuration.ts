@@ -111,7 +111,6 @@ export class ConfigurationHistory {
   }
 
   append(entry: Entry): void {
-    if (entry.kind !== "configuration") return;
     const configuration = decodeConfiguration(entry.data);
     assert(configuration !== undefined, () => `entry ${entry.index} is not a configuration`);
     assert(entry.index > this.index, "configurations are appended in order");

@@ -1,4 +1,5 @@
-import type { Entry, ServerId } from "./entry.ts";
+import type { ServerId } from "./entry.ts";
+import type { EntryRun } from "./entry-run.ts";
 import type { RequestId } from "./event.ts";
 import type { Message, SnapshotDescription } from "./message.ts";
 
@@ -27,7 +28,7 @@ interface Stamp {
 
 /**
  * A write to the log on disk, to be carried out in this order: cut the log after `truncateAfter`, or, with `reset`,
- * start an empty log after a snapshot; append `entries`; store `hardState`. One `durable` event may confirm several
+ * start an empty log after a snapshot; append `runs`; store `hardState`. One `durable` event may confirm several
  * writes. `index` and `term` are those of the last entry after this write.
  */
 export interface PersistEffect extends Stamp {
@@ -35,7 +36,7 @@ export interface PersistEffect extends Stamp {
   readonly hardState: HardState | undefined;
   readonly truncateAfter: number | undefined;
   readonly reset: { readonly index: number; readonly term: number } | undefined;
-  readonly entries: readonly Entry[];
+  readonly runs: readonly EntryRun[];
 }
 
 export interface SendEffect extends Stamp {
@@ -46,7 +47,7 @@ export interface SendEffect extends Stamp {
 /** Committed entries in order. While the server runs, no entry appears twice. `index` is that of the last entry. */
 export interface ApplyEffect extends Stamp {
   readonly type: "apply";
-  readonly entries: readonly Entry[];
+  readonly runs: readonly EntryRun[];
 }
 
 /** Asks the service to replace the state machine by this snapshot, which is durable and verified. */

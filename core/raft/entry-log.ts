@@ -1,5 +1,9 @@
 import { assert } from "#core/base";
-import { type Entry, entryBytes, memoryBytes } from "./entry.ts";
+import { ENTRY_OVERHEAD_BYTES } from "./entry.ts";
+import { countWithin, type EntryRun, lastIndexOf, runBytes, sliceRun } from "./entry-run.ts";
+
+/** The memory that an entry takes in addition to its data, in the worst case that it is alone in its run. */
+const ENTRY_OBJECTS_BYTES = 256;
 
 /**
  * The part of the log that is in memory: the entries after `baseIndex`. Older entries were applied and released; they
@@ -8,14 +12,12 @@ import { type Entry, entryBytes, memoryBytes } from "./entry.ts";
 export class EntryLog {
   #baseIndex: number;
   #baseTerm: number;
-  #entries: Entry[];
+  #runs: EntryRun[] = [];
   #appliedBytes = 0;
 
-  constructor(baseIndex: number, baseTerm: number, entries: readonly Entry[]) {
+  constructor(baseIndex: number, baseTerm: number) {
     this.#baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
-    this.#entries = [];
-    this.append(entries);
   }
 
   /** The index of the last released entry. The term of this entry is still known. */
@@ -29,59 +31,79 @@ export class EntryLog {
   }
 
   get lastIndex(): number {
-    return this.#baseIndex + this.#entries.length;
+    const last = this.#runs.at(-1);
+    return last === undefined ? this.#baseIndex : lastIndexOf(last);
   }
 
   get lastTerm(): number {
-    const last = this.#entries[this.#entries.length - 1];
-    return last === undefined ? this.#baseTerm : last.term;
+    return this.#runs.at(-1)?.term ?? this.#baseTerm;
   }
 
   /** Returns undefined when the entry is released or beyond the end of the log. */
   termAt(index: number): number | undefined {
-    if (index === this.#baseIndex) return this.#baseTerm;
-    return this.#entries[index - this.#baseIndex - 1]?.term;
+    if (index < this.#baseIndex) return undefined;
+    return index === this.#baseIndex ? this.#baseTerm : this.#runs[this.#positionOf(index)]?.term;
   }
 
-  at(index: number): Entry | undefined {
-    return this.#entries[index - this.#baseIndex - 1];
+  /** Returns the position of the run that contains an index, or the number of runs if the log ends before it. */
+  #positionOf(index: number): number {
+    const runs = this.#runs;
+    // Every run has at least one entry, so an index near the end of the log needs only a short search.
+    let low = Math.max(0, runs.length - 1 - Math.max(0, this.lastIndex - index));
+    for (let high = runs.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (lastIndexOf(runs[middle] as EntryRun) < index) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns the entries from `from` through `to`. */
+  slice(from: number, to: number): EntryRun[] {
+    assert(from > this.#baseIndex && to <= this.lastIndex, "the range is in the log");
+    const runs: EntryRun[] = [];
+    for (let position = this.#positionOf(from), index = from; index <= to; position++) {
+      const run = sliceRun(this.#runs[position] as EntryRun, index, to);
+      runs.push(run);
+      index += run.count;
+    }
+    return runs;
   }
 
   /** Returns the entries from `from` on: as many as fit in `bytesMax`, but at least one if there is one. */
-  batch(from: number, bytesMax: number): Entry[] {
-    assert(from > this.#baseIndex, "a batch begins after the released part");
-    let end = from - this.#baseIndex - 1;
-    for (let bytes = 0; end < this.#entries.length; end++) {
-      bytes += entryBytes(this.#entries[end] as Entry);
-      if (bytes > bytesMax && end > from - this.#baseIndex - 1) break;
+  batch(from: number, bytesMax: number): EntryRun[] {
+    if (from > this.lastIndex) return [];
+    return this.slice(from, Math.max(from, this.#lastWithin(from, bytesMax, ENTRY_OVERHEAD_BYTES)));
+  }
+
+  /** Returns the index up to which the entries from `from` on fit in `bytesMax`. */
+  #lastWithin(from: number, bytesMax: number, overheadBytes: number): number {
+    for (let position = this.#positionOf(from), roomBytes = bytesMax; position < this.#runs.length; position++) {
+      const run = sliceRun(this.#runs[position] as EntryRun, from);
+      const count = countWithin(run, roomBytes, overheadBytes);
+      if (count < run.count) return run.firstIndex + count - 1;
+      roomBytes -= runBytes(run, overheadBytes);
     }
-    return this.#entries.slice(from - this.#baseIndex - 1, end);
+    return this.lastIndex;
   }
 
   /** Returns the entries from `from` through `to`, and counts them as applied from now on. */
-  takeApplied(from: number, to: number): Entry[] {
-    assert(from > this.#baseIndex && to <= this.lastIndex, "the range is in the log");
-    const entries = this.#entries.slice(from - this.#baseIndex - 1, to - this.#baseIndex);
-    let bytes = 0;
-    for (const entry of entries) bytes += memoryBytes(entry);
-    this.#appliedBytes += bytes;
-    return entries;
+  takeApplied(from: number, to: number): EntryRun[] {
+    const runs = this.slice(from, to);
+    for (const run of runs) this.#appliedBytes += runBytes(run, ENTRY_OBJECTS_BYTES);
+    return runs;
   }
 
-  append(entries: readonly Entry[]): void {
-    let { lastIndex, lastTerm } = this;
-    for (const entry of entries) {
-      if (entry.index !== lastIndex + 1) assert(false, `entry ${entry.index} does not follow ${lastIndex}`);
-      if (entry.term < lastTerm) assert(false, `terms fall at entry ${entry.index}`);
-      this.#entries.push(entry);
-      lastIndex++;
-      lastTerm = entry.term;
-    }
+  append(run: EntryRun): void {
+    const { firstIndex, term } = run;
+    assert(firstIndex === this.lastIndex + 1, () => `entry ${firstIndex} does not follow ${this.lastIndex}`);
+    assert(term >= this.lastTerm, () => `terms fall at entry ${firstIndex}`);
+    this.#runs.push(run);
   }
 
   truncateAfter(index: number): void {
     assert(index >= this.#baseIndex && index < this.lastIndex, "only existing entries can be cut off");
-    this.#entries.length = index - this.#baseIndex;
+    this.#runs = this.slice(this.#baseIndex + 1, index);
   }
 
   /** Releases the entries up to `index`, all of which must have been applied. */
@@ -89,11 +111,9 @@ export class EntryLog {
     if (index <= this.#baseIndex) return;
     const term = this.termAt(index);
     assert(term !== undefined, "only existing entries can be released");
-    const count = index - this.#baseIndex;
-    let bytes = 0;
-    for (let at = 0; at < count; at++) bytes += memoryBytes(this.#entries[at] as Entry);
-    this.#appliedBytes -= bytes;
-    this.#entries = this.#entries.slice(count);
+    for (const run of this.slice(this.#baseIndex + 1, index)) this.#appliedBytes -= runBytes(run, ENTRY_OBJECTS_BYTES);
+    this.#runs = this.#runs.slice(this.#positionOf(index + 1));
+    if (this.#runs[0]) this.#runs[0] = sliceRun(this.#runs[0], index + 1);
     this.#baseIndex = index;
     this.#baseTerm = term;
   }
@@ -103,10 +123,10 @@ export class EntryLog {
    * `last`.
    */
   releaseApplied(bytesMax: number, last: number): void {
-    let index = this.#baseIndex;
-    for (let bytes = this.#appliedBytes; bytes > bytesMax && index < last; index++)
-      bytes -= memoryBytes(this.at(index + 1) as Entry);
-    this.releaseTo(index);
+    const excessBytes = this.#appliedBytes - bytesMax;
+    if (excessBytes <= 0) return;
+    const notEnough = this.#lastWithin(this.#baseIndex + 1, excessBytes - 1, ENTRY_OBJECTS_BYTES);
+    this.releaseTo(Math.min(notEnough + 1, last));
   }
 
   /** Empties the log and lets it continue after a snapshot whose last entry it does not contain. */
@@ -114,7 +134,7 @@ export class EntryLog {
     this.#appliedBytes = 0;
     this.#baseIndex = index;
     this.#baseTerm = term;
-    this.#entries = [];
+    this.#runs = [];
   }
 
   /** True when a log that ends with this index and term is at least as up to date as this one (paper §5.4.1). */

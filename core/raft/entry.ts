@@ -4,8 +4,12 @@
  */
 export type ServerId = string;
 
-/** The kinds of entries. `noop` opens a leader's term, and `configuration` changes the members. */
-export type EntryKind = "command" | "noop" | "configuration";
+/**
+ * The kinds of entries. `noop` opens a leader's term, and `configuration` changes the members. Frames name a kind by its
+ * position in this list.
+ */
+export const entryKinds = ["command", "noop", "configuration"] as const;
+export type EntryKind = (typeof entryKinds)[number];
 
 /** One entry of the replicated log. Raft does not interpret `data`; the state machine does. */
 export interface Entry {
@@ -23,14 +27,3 @@ export const ENTRY_BYTES_MAX = 1024 * 1024;
  * uncommitted entries.
  */
 export const ENTRY_OVERHEAD_BYTES = 24;
-
-export function entryBytes(entry: Entry): number {
-  return entry.data.length + ENTRY_OVERHEAD_BYTES;
-}
-
-/** The memory that an entry takes in addition to its data: the entry object, its array and the array's buffer. */
-const ENTRY_OBJECTS_BYTES = 256;
-
-export function memoryBytes(entry: Entry): number {
-  return entry.data.length + ENTRY_OBJECTS_BYTES;
-}

@@ -1,6 +1,6 @@
 import { assert } from "#core/base";
 import { commitTo } from "./commit.ts";
-import type { Entry } from "./entry.ts";
+import { entryCount, type EntryRun, lastIndexOf, sliceRun } from "./entry-run.ts";
 import type { AppendRequest, Heartbeat } from "./message.ts";
 import type { Server } from "./server.ts";
 
@@ -11,7 +11,7 @@ import type { Server } from "./server.ts";
  */
 export function handleAppendRequest(server: Server, request: AppendRequest): void {
   if (!isPreviousKnown(server, request)) return refuse(server, request);
-  const lastNew = request.previousIndex + request.entries.length;
+  const lastNew = request.previousIndex + entryCount(request.runs);
   const missing = entriesMissing(server, request);
   if (missing.length > 0) takeOver(server, missing);
   noteVerified(server, lastNew);
@@ -59,28 +59,25 @@ function refuse(server: Server, request: AppendRequest): void {
 }
 
 /** Returns the entries of the request from the first one that is absent here or has another term (paper §5.3). */
-function entriesMissing(server: Server, request: AppendRequest): readonly Entry[] {
-  const position = request.entries.findIndex(
-    (entry) => entry.index > server.commitIndex && server.log.termAt(entry.index) !== entry.term,
-  );
-  if (position === 0) return request.entries;
-  return position < 0 ? [] : request.entries.slice(position);
+function entriesMissing(server: Server, { runs }: AppendRequest): readonly EntryRun[] {
+  for (const [position, run] of runs.entries())
+    for (let index = Math.max(run.firstIndex, server.commitIndex + 1); index <= lastIndexOf(run); index++)
+      if (server.log.termAt(index) !== run.term) return [sliceRun(run, index), ...runs.slice(position + 1)];
+  return [];
 }
 
 /** Appends the leader's entries to the log, after removing any entries that conflict with them. */
-function takeOver(server: Server, entries: readonly Entry[]): void {
-  const first = entries[0] as Entry;
-  const isConflict = first.index <= server.log.lastIndex;
+function takeOver(server: Server, runs: readonly EntryRun[]): void {
+  const keep = (runs[0] as EntryRun).firstIndex - 1;
+  const isConflict = keep < server.log.lastIndex;
   if (isConflict) {
-    const keep = first.index - 1;
     assert(keep >= server.commitIndex, "committed entries are never cut (paper §5.4.3)");
     server.log.truncateAfter(keep);
     server.configurations.truncateAfter(keep);
     server.writes.truncateAfter(keep);
   }
-  server.log.append(entries);
-  for (const entry of entries) server.configurations.append(entry);
-  server.persist(isConflict ? { truncateAfter: first.index - 1, entries } : { entries });
+  server.append(runs);
+  server.persist(isConflict ? { truncateAfter: keep, runs } : { runs });
 }
 
 /**

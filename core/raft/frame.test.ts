@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { fromHex, Prng, toHex, utf8Encode } from "#core/base";
-import { configurationOf, decodeFrame, encodeConfiguration, encodeFrame, type Message } from "#core/raft";
+import { configurationOf, decodeFrame, encodeConfiguration, encodeFrame, type Message, packEntries } from "#core/raft";
 
 const envelope = { from: "server-a", to: "server-b", term: 7 };
 const sender = { clusterId: "cluster", incarnation: 3 };
@@ -17,11 +17,11 @@ const samples: readonly Message[] = [
     previousIndex: 99,
     previousTerm: 6,
     commit: 98,
-    entries: [
+    runs: packEntries([
       { index: 100, term: 6, kind: "command", data: utf8Encode("set x 1") },
       { index: 101, term: 7, kind: "noop", data: new Uint8Array(0) },
       { index: 102, term: 7, kind: "configuration", data: encodeConfiguration(configuration) },
-    ],
+    ]),
   },
   { type: "append-response", ...envelope, accepted: true, sequence: 12, matchIndex: 2 ** 53 - 1, hintTerm: 0 },
   { type: "heartbeat", ...envelope, commit: 98, round: 5 },

@@ -1,6 +1,6 @@
-import { type Checksum, FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
+import { type Checksum, concatBytes, FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
 import { decodeConfiguration, encodeConfiguration } from "./configuration.ts";
-import { ENTRY_BYTES_MAX, type Entry, type EntryKind } from "./entry.ts";
+import { entryCount, type EntryRun, readRuns, unpackEntries } from "./entry-run.ts";
 import type { AppendRequest, Message, SnapshotDescription } from "./message.ts";
 
 /** The sender of a frame. Every frame names it, and a server drops frames from another cluster. */
@@ -38,10 +38,16 @@ const types: readonly (Message["type"] | undefined)[] = [
   "snapshot-response",
   "timeout-now",
 ];
-const kinds: readonly EntryKind[] = ["command", "noop", "configuration"];
+/** The head of a frame usually fits into this size. */
+const HEAD_BYTES = 256;
 
-export function encodeFrame(message: Message, sender: FrameSender, checksum: Checksum = crc32c): Uint8Array {
-  const writer = new FixedWidthWriter(capacityFor(message));
+export function encodeFrame(message: Message, sender: FrameSender): Uint8Array {
+  return concatBytes(frameParts(message, sender));
+}
+
+/** Returns a frame as its head, followed by the message's entries or snapshot chunk, which are not copied. */
+export function frameParts(message: Message, sender: FrameSender, checksum: Checksum = crc32c): Uint8Array[] {
+  const writer = new FixedWidthWriter(HEAD_BYTES);
   writer.u32(MAGIC);
   writer.u8(FRAME_VERSION);
   writer.u8(types.indexOf(message.type));
@@ -55,15 +61,18 @@ export function encodeFrame(message: Message, sender: FrameSender, checksum: Che
   writer.u64(sender.incarnation);
   writer.u64(message.term);
   writeFields(writer, message);
-  writer.patchU32(8, writer.length);
-  writer.patchU32(12, checksumOf(writer.bytes, checksum));
-  return writer.bytes;
+  const head = writer.bytes;
+  const payload = payloadOf(message);
+  const length = payload.reduce((sum, part) => sum + part.length, head.length);
+  writer.patchU32(8, length);
+  const crc = payload.reduce((seed, part) => checksum(part, seed, 0), checksumOf(head, checksum));
+  writer.patchU32(12, crc);
+  return [head, ...payload];
 }
 
-function capacityFor(message: Message): number {
-  if (message.type === "append-request")
-    return message.entries.reduce((sum, entry) => sum + entry.data.length + 24, 256);
-  return message.type === "snapshot-chunk" ? message.data.length + 4096 : 256;
+function payloadOf(message: Message): Uint8Array[] {
+  if (message.type === "append-request") return message.runs.map((run) => run.bytes);
+  return message.type === "snapshot-chunk" ? [message.data] : [];
 }
 
 function checksumOf(frame: Uint8Array, checksum: Checksum): number {
@@ -95,7 +104,7 @@ function writeFields(writer: FixedWidthWriter, message: Message): void {
     case "snapshot-chunk":
       writeSnapshot(writer, message.snapshot);
       writer.u64(message.offset);
-      return writer.blob(message.data);
+      return writer.u32(message.data.length);
     case "snapshot-response":
       writer.text(message.snapshotId);
       writer.u64(message.nextOffset);
@@ -108,12 +117,7 @@ function writeFields(writer: FixedWidthWriter, message: Message): void {
 function writeAppend(writer: FixedWidthWriter, message: AppendRequest): void {
   for (const value of [message.sequence, message.previousIndex, message.previousTerm, message.commit])
     writer.u64(value);
-  writer.u32(message.entries.length);
-  for (const entry of message.entries) {
-    writer.u64(entry.term);
-    writer.u8(kinds.indexOf(entry.kind));
-    writer.blob(entry.data);
-  }
+  writer.u32(entryCount(message.runs));
 }
 
 function writeSnapshot(writer: FixedWidthWriter, snapshot: SnapshotDescription): void {
@@ -183,26 +187,18 @@ function readMessage(reader: FixedWidthReader, type: Message["type"], envelope: 
   }
 }
 
-const ENTRY_BYTES_MIN = 13;
-
 function readAppend(reader: FixedWidthReader, envelope: Envelope): AppendRequest | undefined {
   const [sequence, previousIndex, previousTerm, commit] = [reader.u64(), reader.u64(), reader.u64(), reader.u64()];
   const count = reader.u32();
-  if (count * ENTRY_BYTES_MIN > reader.left) return undefined;
-  const entries: Entry[] = [];
-  for (let position = 1; position <= count; position++) {
-    const term = reader.u64();
-    const kind = kinds[reader.u8()];
-    const data = reader.blob();
-    if (kind === undefined || reader.isBroken || !isPlausible(kind, data)) return undefined;
-    if (term < (entries.at(-1)?.term ?? previousTerm) || term > envelope.term) return undefined;
-    entries.push({ index: previousIndex + position, term, kind, data });
-  }
-  return { type: "append-request", ...envelope, sequence, previousIndex, previousTerm, entries, commit };
+  const runs = readRuns(reader.rest(), previousIndex + 1);
+  if (runs === undefined || entryCount(runs) !== count) return undefined;
+  if (!runs.every((run, at) => isPlausible(run, runs[at - 1]?.term ?? previousTerm, envelope.term))) return undefined;
+  return { type: "append-request", ...envelope, sequence, previousIndex, previousTerm, runs, commit };
 }
 
-function isPlausible(kind: EntryKind, data: Uint8Array): boolean {
-  return kind === "configuration" ? decodeConfiguration(data) !== undefined : data.length <= ENTRY_BYTES_MAX;
+function isPlausible(run: EntryRun, termMin: number, termMax: number): boolean {
+  if (run.term < termMin || run.term > termMax) return false;
+  return run.kind !== "configuration" || unpackEntries([run]).every(({ data }) => decodeConfiguration(data));
 }
 
 function readChunk(reader: FixedWidthReader, envelope: Envelope): Message | undefined {

@@ -1,5 +1,6 @@
 import type { Configuration } from "./configuration.ts";
-import type { Entry, ServerId } from "./entry.ts";
+import type { ServerId } from "./entry.ts";
+import type { EntryRun } from "./entry-run.ts";
 
 interface Envelope {
   readonly from: ServerId;
@@ -39,7 +40,7 @@ export interface AppendRequest extends Envelope {
   readonly sequence: number;
   readonly previousIndex: number;
   readonly previousTerm: number;
-  readonly entries: readonly Entry[];
+  readonly runs: readonly EntryRun[];
   readonly commit: number;
 }
 

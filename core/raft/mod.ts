@@ -56,8 +56,18 @@ export type {
   SaveChunkEffect,
   TimerEffect,
 } from "./effect.ts";
-export { decodeFrame, encodeFrame } from "./frame.ts";
-export { type Entry, ENTRY_BYTES_MAX } from "./entry.ts";
+export { decodeFrame, encodeFrame, frameParts } from "./frame.ts";
+export { type Entry, ENTRY_BYTES_MAX, type EntryKind, entryKinds } from "./entry.ts";
+export {
+  entryCount,
+  type EntryRun,
+  lastIndexOf,
+  PACKED_HEAD_BYTES,
+  packedEnd,
+  packEntries,
+  RunReader,
+  unpackEntries,
+} from "./entry-run.ts";
 export type { MembershipChange, RaftEvent, RequestId } from "./event.ts";
 export type { AppendRequest, Message, SnapshotDescription } from "./message.ts";
 export { defaultLimits, emptyHardState, type RecoveredState, timingOf } from "./options.ts";

@@ -10,6 +10,7 @@ import {
   type RaftEffect,
   type RecoveredState,
   timingOf,
+  unpackEntries,
 } from "#core/raft";
 
 const alone = configurationOf([{ id: "a", address: "a:1", suffrage: "voter" }]);
@@ -30,7 +31,7 @@ class Disk {
       this.state = {
         ...this.state,
         hardState: effect.hardState ?? this.state.hardState,
-        entries: effect.reset ? effect.entries : [...kept, ...effect.entries],
+        entries: effect.reset ? unpackEntries(effect.runs) : [...kept, ...unpackEntries(effect.runs)],
       };
     }
     return last;
@@ -49,7 +50,7 @@ function settle(raft: Raft, disk: Disk, effects: readonly RaftEffect[], nowMs: n
   for (let turn = 0; turn < 100; turn++) {
     for (const effect of queue.splice(0)) {
       if (effect.type === "persist") disk.pending.push(effect);
-      if (effect.type === "apply") lines.push(`apply ${effect.entries.map(describeEntry).join(" ")}`);
+      if (effect.type === "apply") lines.push(`apply ${unpackEntries(effect.runs).map(describeEntry).join(" ")}`);
       if (effect.type === "reply") lines.push(`reply ${effect.id} ${JSON.stringify(effect.outcome)}`);
       if (effect.type === "release") lines.push(`release before ${effect.before}`);
       if (effect.type === "timer" && effect.atMs <= nowMs) queue.push(...raft.step({ type: "timer" }, nowMs));

@@ -1,6 +1,7 @@
 import { assert } from "#core/base";
 import { commitTo } from "./commit.ts";
-import { type Entry, type EntryKind, entryBytes } from "./entry.ts";
+import { ENTRY_OVERHEAD_BYTES, type EntryKind } from "./entry.ts";
+import { entryCount, packData, runBytes } from "./entry-run.ts";
 import type { Leadership } from "./leadership.ts";
 import type { AppendResponse } from "./message.ts";
 import type { Progress } from "./progress.ts";
@@ -42,15 +43,11 @@ export function appendAsLeader(
   kind: EntryKind,
   payloads: readonly Uint8Array[],
 ): void {
-  const first = server.log.lastIndex + 1;
-  const entries = payloads.map((data, offset): Entry => ({ index: first + offset, term: server.term, kind, data }));
-  server.log.append(entries);
-  for (const entry of entries) {
-    leadership.uncommittedBytes += entryBytes(entry);
-    server.configurations.append(entry);
-  }
+  const runs = packData({ index: server.log.lastIndex + 1, term: server.term, kind }, payloads);
+  server.append(runs);
+  for (const run of runs) leadership.uncommittedBytes += runBytes(run, ENTRY_OVERHEAD_BYTES);
   if (kind === "configuration") syncMembers(server, leadership);
-  server.persist({ entries });
+  server.persist({ runs });
   for (const progress of leadership.progress.values()) replicate(server, progress, kind === "noop");
 }
 
@@ -73,14 +70,14 @@ export function replicate(server: Server, progress: Progress, isForced = false):
 
 function sendAppend(server: Server, progress: Progress, previousTerm: number): void {
   const previousIndex = progress.nextIndex - 1;
-  const isAtEnd = previousIndex === server.log.lastIndex;
   const bytesMax = server.buggify("raft/append/one-entry") ? 1 : progress.appendBytes(server.options.appendBytesMax);
-  const entries = isAtEnd ? [] : server.log.batch(progress.nextIndex, bytesMax);
-  const isFull = previousIndex + entries.length < server.log.lastIndex;
-  const sequence = progress.sent(previousIndex, entries.length, isFull, server.nowMs);
+  const runs = server.log.batch(progress.nextIndex, bytesMax);
+  const count = entryCount(runs);
+  const isFull = previousIndex + count < server.log.lastIndex;
+  const sequence = progress.sent(previousIndex, count, isFull, server.nowMs);
   const { id: from, term, commitIndex: commit } = server;
   const to = progress.id;
-  server.send({ type: "append-request", from, to, term, sequence, previousIndex, previousTerm, entries, commit });
+  server.send({ type: "append-request", from, to, term, sequence, previousIndex, previousTerm, runs, commit });
 }
 
 export function handleAppendResponse(server: Server, leadership: Leadership, response: AppendResponse): void {

@@ -3,6 +3,7 @@ import { ConfigurationHistory } from "./configuration.ts";
 import type { HardState, RequestOutcome, RaftEffect, Role } from "./effect.ts";
 import type { Entry, ServerId } from "./entry.ts";
 import { EntryLog } from "./entry-log.ts";
+import { type EntryRun, packEntries, unpackEntries } from "./entry-run.ts";
 import type { RequestId } from "./event.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Message, SnapshotDescription } from "./message.ts";
@@ -32,7 +33,7 @@ export interface IncomingSnapshot {
 interface Writing {
   readonly truncateAfter?: number;
   readonly reset?: { readonly index: number; readonly term: number };
-  readonly entries?: readonly Entry[];
+  readonly runs?: readonly EntryRun[];
 }
 
 /** The state of one server (paper figure 2, "State"), and the effects that the current step has produced so far. */
@@ -81,9 +82,9 @@ export class Server {
     this.snapshot = recovered.snapshot;
     const base = baseOf(recovered);
     this.needsReset = base.needsReset;
-    this.log = new EntryLog(base.index, base.term, base.entries);
+    this.log = new EntryLog(base.index, base.term);
     this.configurations = new ConfigurationHistory(base.index, recovered.snapshot?.configuration ?? { members: [] });
-    for (const entry of base.entries) this.configurations.append(entry);
+    this.append(packEntries(base.entries));
     this.writes = new Writes(this.log.lastIndex);
     this.commitIndex = base.index;
     this.appliedIndex = base.index;
@@ -93,6 +94,14 @@ export class Server {
   /** The election timeout. */
   get electionMs(): number {
     return this.options.timing.electionMs;
+  }
+
+  /** Adds entries to the log in memory. A configuration among them takes effect at once (thesis §4.1). */
+  append(runs: readonly EntryRun[]): void {
+    for (const run of runs) {
+      this.log.append(run);
+      if (run.kind === "configuration") for (const entry of unpackEntries([run])) this.configurations.append(entry);
+    }
   }
 
   emit(effect: RaftEffect): void {
@@ -156,7 +165,7 @@ export class Server {
       hardState,
       truncateAfter: writing.truncateAfter,
       reset: writing.reset,
-      entries: writing.entries ?? [],
+      runs: writing.runs ?? [],
     });
   }
 

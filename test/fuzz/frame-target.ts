@@ -1,6 +1,14 @@
 import { crc32c, Prng, utf8Encode } from "#core/base";
 import { decodePacket, encodeMessage, encodePacket, Gossip, type GossipMessage, wanProfile } from "#core/gossip";
-import { configurationOf, decodeFrame, encodeConfiguration, encodeFrame, type Entry, type Message } from "#core/raft";
+import {
+  configurationOf,
+  decodeFrame,
+  encodeConfiguration,
+  encodeFrame,
+  type Entry,
+  type Message,
+  packEntries,
+} from "#core/raft";
 import { type ByteCase, type ByteTarget, damaged } from "./byte-target.ts";
 import type { Verdict } from "./hcl-target.ts";
 
@@ -48,7 +56,7 @@ function raftMessage(random: Prng): Message {
     return { type: "append-response", ...envelope, accepted: true, sequence: 12, matchIndex: 5, hintTerm: 0 };
   const entries = Array.from({ length: random.below(8) }, (_, at) => entryAt(random, 100 + at));
   const position = { sequence: 12, previousIndex: 99, previousTerm: 6, commit: 98 };
-  return { type: "append-request", ...envelope, ...position, entries };
+  return { type: "append-request", ...envelope, ...position, runs: packEntries(entries) };
 }
 
 function entryAt(random: Prng, index: number): Entry {

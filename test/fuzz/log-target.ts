@@ -1,5 +1,6 @@
 import { Prng } from "#core/base";
-import { type CollectedLog, collectLog, type LogEntry, LogWriter, verifyLog } from "#core/log";
+import { type CollectedLog, collectLog, LogWriter, verifyLog } from "#core/log";
+import { type Entry, packEntries } from "#core/raft";
 import { SimulatedDisk } from "#test/sim";
 import { type ByteCase, type ByteTarget, damaged } from "./byte-target.ts";
 import type { Verdict } from "./hcl-target.ts";
@@ -9,7 +10,7 @@ const ENTRIES = 40;
 
 /** Damages the files of a small log. Reading them may give fewer entries than were written, but no different ones. */
 export class LogImageTarget implements ByteTarget {
-  readonly #written: LogEntry[] = [];
+  readonly #written: Entry[] = [];
   readonly #names: readonly string[];
   readonly #images = new Map<string, Uint8Array>();
 
@@ -24,7 +25,7 @@ export class LogImageTarget implements ByteTarget {
 
   #append(writer: LogWriter, random: Prng, index: number): void {
     const entries = [index, index + 1].map(
-      (at): LogEntry => ({
+      (at): Entry => ({
         index: at,
         term: 1 + (at >> 3),
         kind: "command",
@@ -33,7 +34,10 @@ export class LogImageTarget implements ByteTarget {
     );
     this.#written.push(...entries);
     const hardState = index % 8 === 1 ? { term: 1 + (index >> 3), vote: "s", mustReach: 0 } : undefined;
-    writer.write([{ epoch: index, truncateAfter: undefined, reset: undefined, hardState, entries }], 0);
+    writer.write(
+      [{ epoch: index, truncateAfter: undefined, reset: undefined, hardState, runs: packEntries(entries) }],
+      0,
+    );
     writer.sync();
     writer.mark();
   }
@@ -61,7 +65,7 @@ export class LogImageTarget implements ByteTarget {
   }
 }
 
-function isSame(found: LogEntry, written: LogEntry | undefined): boolean {
+function isSame(found: Entry, written: Entry | undefined): boolean {
   if (written === undefined || found.term !== written.term || found.kind !== written.kind) return false;
   return Buffer.compare(found.data, written.data) === 0;
 }

@@ -50,7 +50,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   progressive: [...nouns, "store", "fsm", "deployment", "canary", "mesh", "native-mesh"],
   moving: [...nounsOnWire, "drivers", "features", "jobspec"],
   raft: ["base"],
-  log: ["base"],
+  log: ["base", "raft"],
   gossip: ["base"],
   membership: [...nouns, "raft"],
   upgrade: ["base"],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Entry } from "#core/raft";
+import { type Entry, packEntries } from "#core/raft";
 import { ApplyQueue } from "./apply-queue.ts";
 
 const ENTRY_MS = 2;
@@ -25,7 +25,7 @@ test("batches of entries that arrive in the same turn of the event loop share it
       nowMs += ENTRY_MS;
     },
   });
-  for (let arrival = 0; arrival < 5; arrival++) queue.apply(entries(1 + arrival * 4, 4));
+  for (let arrival = 0; arrival < 5; arrival++) queue.apply(packEntries(entries(1 + arrival * 4, 4)));
   expect(applied).toEqual([1, 2]);
   for (let turn = 2; following.length > 0; turn++) {
     for (const run of following.splice(0)) run();

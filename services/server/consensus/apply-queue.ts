@@ -1,13 +1,8 @@
 import type { Clock } from "#core/base";
-import type { Entry } from "#core/raft";
+import { type Entry, type EntryRun, RunReader } from "#core/raft";
 
 /** The time budget for applying entries in one turn of the event loop. All batches of that turn share it. */
 const SLICE_MS = 3;
-
-interface Batch {
-  readonly entries: readonly Entry[];
-  applied: number;
-}
 
 export interface ApplyPorts {
   readonly clock: Clock;
@@ -23,7 +18,7 @@ export interface ApplyPorts {
  */
 export class ApplyQueue {
   readonly #ports: ApplyPorts;
-  readonly #work: (Batch | (() => void))[] = [];
+  readonly #work: (RunReader | (() => void))[] = [];
   #isBusy = false;
   /** The time at which the budget of this turn runs out, or undefined if nothing has been applied in this turn yet. */
   #endMs: number | undefined = undefined;
@@ -32,8 +27,8 @@ export class ApplyQueue {
     this.#ports = ports;
   }
 
-  apply(entries: readonly Entry[]): void {
-    this.#add({ entries, applied: 0 });
+  apply(runs: readonly EntryRun[]): void {
+    for (const run of runs) this.#add(new RunReader(run));
   }
 
   /** Calls `run` once every entry that is in the queue now has been applied. */
@@ -46,7 +41,7 @@ export class ApplyQueue {
     this.#work.length = 0;
   }
 
-  #add(work: Batch | (() => void)): void {
+  #add(work: RunReader | (() => void)): void {
     this.#work.push(work);
     if (!this.#isBusy) this.#runSlice();
   }
@@ -70,8 +65,7 @@ export class ApplyQueue {
 
   #runOne(): void {
     const first = this.#work[0];
-    if (typeof first === "object" && first.applied < first.entries.length)
-      return this.#ports.apply(first.entries[first.applied++] as Entry);
+    if (typeof first === "object" && !first.isDone) return this.#ports.apply(first.next());
     this.#work.shift();
     if (typeof first === "function") first();
   }

@@ -200,7 +200,7 @@ test("a long replay is spread over many turns, during which writes, timers and t
 
   const write = consensus.proposeEntry(entry(9));
   await time.pass(100);
-  expect(log.held, "the write is on its way to the disk").toMatchObject([{ entries: [{ index: 103 }] }]);
+  expect(log.held, "the write is on its way to the disk").toMatchObject([{ runs: [{ firstIndex: 103, count: 1 }] }]);
   log.sync();
   let isAnswered = false;
   void write.then(() => (isAnswered = true));

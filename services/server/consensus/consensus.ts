@@ -353,7 +353,7 @@ export class Consensus {
         // start.
         return this.#ports.log.release(Math.min(effect.before, this.#snapshots.previousIndex + 1));
       case "apply":
-        return this.#applying.apply(effect.entries);
+        return this.#applying.apply(effect.runs);
       case "reply":
         return this.#reply(effect);
       case "role":

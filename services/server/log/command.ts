@@ -1,136 +1,115 @@
 import { assert, utf8Decode, utf8Encode } from "#core/base";
-import { type EntryRecords, entryRecordsBytes, type LaidOutBatch, layOutEntries, type LogBatch } from "#core/log";
+import type { LogBatch } from "#core/log";
+import { type EntryKind, entryKinds, type EntryRun } from "#core/raft";
 
 /**
- * A command that the main thread sends to the worker through a shared ring buffer. A batch that is too large for the
- * ring is sent in several pieces, and `isComplete` is true only for the last one.
+ * A command that the main thread sends to the worker through a shared ring buffer. It has at most one run of entries,
+ * which limits its size. A batch with more runs is sent in pieces, and `isComplete` is true only for the last one.
  */
 export type LogCommand =
   | { readonly type: "append"; readonly batch: LogBatch; readonly isComplete: boolean }
   | { readonly type: "release"; readonly before: number }
   | { readonly type: "close" };
 
-/** A command as the worker receives it. The entries are already encoded as records. */
-export type WorkerCommand =
-  | { readonly type: "append"; readonly batch: LaidOutBatch; readonly isComplete: boolean }
-  | Exclude<LogCommand, { readonly type: "append" }>;
+const types = ["append", "release", "close"] as const;
 
-const APPEND = 1;
-const RELEASE = 2;
-const CLOSE = 3;
-const HAS_TRUNCATE = 1;
-const HAS_RESET = 2;
-const HAS_HARD_STATE = 4;
-const IS_COMPLETE = 8;
-/**
- * The size of the header that every command has. The header holds the type at offset 0 and the flags at 4. Offset 8
- * holds the epoch of an append command, or the index `before` of a release command.
- */
-const FIXED_BYTES = 16;
-/**
- * The size of the longer header of an append command. It also holds the size of the records at offset 16, their number
- * at 24, the first index at 32, the last index at 40, and the term of the last entry at 48. The records come next.
- */
-const APPEND_BYTES = FIXED_BYTES + 40;
+/** A command begins with these numbers, each a 64-bit float. The bytes of its run follow, and then those of its vote. */
+const field = {
+  type: 0,
+  before: 1,
+  epoch: 2,
+  isComplete: 3,
+  truncateAfter: 4,
+  resetIndex: 5,
+  resetTerm: 6,
+  term: 7,
+  mustReach: 8,
+  voteBytes: 9,
+  firstIndex: 10,
+  count: 11,
+  runTerm: 12,
+  kind: 13,
+} as const;
+const FIELDS = Object.keys(field).length;
+const HEAD_BYTES = FIELDS * Float64Array.BYTES_PER_ELEMENT;
+/** The value of a field that the command does not have. */
+const ABSENT = -1;
 
-/**
- * Entries are encoded here, and then copied to the ring as one block. V8 copies to shared memory byte by byte unless both
- * sides are aligned alike, and the data of a received entry can begin anywhere.
- */
-const scratch = new Uint8Array(1280 * 1024);
+/** Divides a batch into commands. The first one carries the changes that must come before the entries. */
+export function appendCommands(batch: LogBatch): LogCommand[] {
+  const { epoch, runs } = batch;
+  if (runs.length <= 1) return [{ type: "append", batch, isComplete: true }];
+  const later = { epoch, truncateAfter: undefined, reset: undefined, hardState: undefined };
+  return runs.map((run, at) => ({
+    type: "append",
+    batch: { ...(at === 0 ? batch : later), runs: [run] },
+    isComplete: at === runs.length - 1,
+  }));
+}
 
 export function commandBytes(command: LogCommand): number {
-  if (command.type !== "append") return FIXED_BYTES;
-  const { batch } = command;
-  let bytes = APPEND_BYTES + (batch.truncateAfter === undefined ? 0 : 8) + (batch.reset === undefined ? 0 : 16);
-  if (batch.hardState !== undefined) bytes += 24 + utf8Encode(batch.hardState.vote ?? "").length;
-  return bytes + entryRecordsBytes(batch.entries);
+  if (command.type !== "append") return HEAD_BYTES;
+  return HEAD_BYTES + (command.batch.runs[0]?.bytes.length ?? 0) + (voteOf(command.batch)?.length ?? 0);
+}
+
+function voteOf({ hardState }: LogBatch): Uint8Array | undefined {
+  return hardState?.vote === undefined ? undefined : utf8Encode(hardState.vote);
 }
 
 export function encodeCommand(command: LogCommand, target: Uint8Array): void {
-  const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
-  if (command.type === "close") view.setUint32(0, CLOSE, true);
-  else if (command.type === "release") {
-    view.setUint32(0, RELEASE, true);
-    view.setFloat64(8, command.before, true);
-  } else encodeAppend(command.batch, command.isComplete, view, target);
+  const head = new Float64Array(target.buffer, target.byteOffset, FIELDS);
+  head[field.type] = types.indexOf(command.type);
+  if (command.type === "release") head[field.before] = command.before;
+  if (command.type !== "append") return;
+  const { epoch, truncateAfter, reset, hardState, runs } = command.batch;
+  const vote = voteOf(command.batch);
+  head[field.epoch] = epoch;
+  head[field.isComplete] = Number(command.isComplete);
+  head[field.truncateAfter] = truncateAfter ?? ABSENT;
+  head[field.resetIndex] = reset?.index ?? ABSENT;
+  head[field.resetTerm] = reset?.term ?? ABSENT;
+  head[field.term] = hardState?.term ?? ABSENT;
+  head[field.mustReach] = hardState?.mustReach ?? ABSENT;
+  head[field.voteBytes] = vote?.length ?? ABSENT;
+  head[field.count] = ABSENT;
+  if (vote) target.set(vote, target.length - vote.length);
+  if (runs[0]) encodeRun(runs[0], head, target);
 }
 
-function encodeAppend(batch: LogBatch, isComplete: boolean, view: DataView, target: Uint8Array): void {
-  const recordsEnd = APPEND_BYTES + entryRecordsBytes(batch.entries);
-  const records = layOutShared(batch.entries, target.subarray(APPEND_BYTES, recordsEnd));
-  view.setUint32(0, APPEND, true);
-  view.setUint32(4, flagsOf(batch, isComplete), true);
-  const { count, firstIndex, lastIndex, lastTerm } = records;
-  let at = 8;
-  const number = (value: number): void => {
-    view.setFloat64(at, value, true);
-    at += 8;
-  };
-  for (const value of [batch.epoch, records.bytes.length, count, firstIndex, lastIndex, lastTerm]) number(value);
-  at = recordsEnd;
-  if (batch.truncateAfter !== undefined) number(batch.truncateAfter);
-  if (batch.reset !== undefined) for (const value of [batch.reset.index, batch.reset.term]) number(value);
-  if (batch.hardState === undefined) return;
-  const vote = utf8Encode(batch.hardState.vote ?? "");
-  for (const value of [batch.hardState.term, batch.hardState.mustReach]) number(value);
-  number(batch.hardState.vote === undefined ? -1 : vote.length);
-  target.set(vote, at);
+function encodeRun({ firstIndex, count, term, kind, bytes }: EntryRun, head: Float64Array, target: Uint8Array): void {
+  head[field.firstIndex] = firstIndex;
+  head[field.count] = count;
+  head[field.runTerm] = term;
+  head[field.kind] = entryKinds.indexOf(kind);
+  // `set` and `copy` write to shared memory byte by byte if the source is not aligned, whereas `fill` uses memcpy.
+  Buffer.from(target.buffer, target.byteOffset + HEAD_BYTES, bytes.length).fill(bytes);
 }
 
-function layOutShared(entries: LogBatch["entries"], target: Uint8Array): EntryRecords {
-  if (target.length > scratch.length) return layOutEntries(entries, target);
-  const records = layOutEntries(entries, scratch.subarray(0, target.length));
-  target.set(records.bytes);
-  return records;
+/** Decodes a command. Its run is not copied, so it is valid only until the command is freed in the ring. */
+export function decodeCommand(bytes: Uint8Array): LogCommand {
+  const head = new Float64Array(bytes.buffer, bytes.byteOffset, FIELDS);
+  const read = (position: number): number => head[position] as number;
+  const type = types[read(field.type)];
+  assert(type !== undefined, "the worker knows every command");
+  if (type === "close") return { type };
+  if (type === "release") return { type, before: read(field.before) };
+  return { type, batch: decodeBatch(read, bytes), isComplete: read(field.isComplete) === 1 };
 }
 
-function flagsOf(batch: LogBatch, isComplete: boolean): number {
-  return (
-    (batch.truncateAfter === undefined ? 0 : HAS_TRUNCATE) |
-    (batch.reset === undefined ? 0 : HAS_RESET) |
-    (batch.hardState === undefined ? 0 : HAS_HARD_STATE) |
-    (isComplete ? IS_COMPLETE : 0)
-  );
-}
-
-/** Decodes a command. Its records are not copied, so they are valid only until the command is freed in the ring. */
-export function decodeCommand(bytes: Uint8Array): WorkerCommand {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const type = view.getUint32(0, true);
-  if (type === CLOSE) return { type: "close" };
-  if (type === RELEASE) return { type: "release", before: view.getFloat64(8, true) };
-  assert(type === APPEND, () => `unknown worker command ${type}`);
-  return decodeAppend(bytes, view);
-}
-
-function decodeAppend(bytes: Uint8Array, view: DataView): WorkerCommand {
-  const flags = view.getUint32(4, true);
-  const records = decodeRecords(bytes, view);
-  let at = APPEND_BYTES + records.bytes.length;
-  const number = (): number => {
-    at += 8;
-    return view.getFloat64(at - 8, true);
-  };
-  const truncateAfter = flags & HAS_TRUNCATE ? number() : undefined;
-  const reset = flags & HAS_RESET ? { index: number(), term: number() } : undefined;
-  let hardState: LogBatch["hardState"];
-  if (flags & HAS_HARD_STATE) {
-    const [term, mustReach, voteLength] = [number(), number(), number()];
-    const vote = voteLength < 0 ? undefined : utf8Decode(bytes.slice(at, at + voteLength));
-    hardState = { term, mustReach, vote };
-  }
-  const batch = { epoch: view.getFloat64(8, true), truncateAfter, reset, hardState, records };
-  return { type: "append", batch, isComplete: (flags & IS_COMPLETE) !== 0 };
-}
-
-function decodeRecords(bytes: Uint8Array, view: DataView): EntryRecords {
-  const length = view.getFloat64(16, true);
+function decodeBatch(read: (position: number) => number, bytes: Uint8Array): LogBatch {
+  const has = (position: number): boolean => read(position) !== ABSENT;
+  const voteAt = bytes.length - (has(field.voteBytes) ? read(field.voteBytes) : 0);
+  const vote = has(field.voteBytes) ? utf8Decode(bytes.slice(voteAt)) : undefined;
   return {
-    bytes: bytes.subarray(APPEND_BYTES, APPEND_BYTES + length),
-    count: view.getFloat64(24, true),
-    firstIndex: view.getFloat64(32, true),
-    lastIndex: view.getFloat64(40, true),
-    lastTerm: view.getFloat64(48, true),
+    epoch: read(field.epoch),
+    truncateAfter: has(field.truncateAfter) ? read(field.truncateAfter) : undefined,
+    reset: has(field.resetIndex) ? { index: read(field.resetIndex), term: read(field.resetTerm) } : undefined,
+    hardState: has(field.term) ? { term: read(field.term), vote, mustReach: read(field.mustReach) } : undefined,
+    runs: has(field.count) ? [decodeRun(read, bytes.subarray(HEAD_BYTES, voteAt))] : [],
   };
+}
+
+function decodeRun(read: (position: number) => number, bytes: Uint8Array): EntryRun {
+  const kind = entryKinds[read(field.kind)] as EntryKind;
+  return { firstIndex: read(field.firstIndex), count: read(field.count), term: read(field.runTerm), kind, bytes };
 }

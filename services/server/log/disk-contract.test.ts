@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { Prng, toHex, utf8Decode, utf8Encode } from "#core/base";
 import { collectLog, type Disk, type LogBatch, LogWriter, spareName } from "#core/log";
+import { entryCount, packEntries, unpackEntries } from "#core/raft";
 import { RealDisk } from "#server/log";
 import { SimulatedDisk } from "#test/sim";
 
@@ -102,8 +103,8 @@ function useLog(disk: Disk): { readonly found: readonly string[]; readonly writt
       const cut = turn % 9 === 0 ? index - 1 : undefined;
       index = cut ?? index;
       const batch = batchAfter(index, start, turn, cut, random);
-      for (const entry of batch.entries) written.set(entry.index, toHex(entry.data));
-      index += batch.entries.length;
+      for (const entry of unpackEntries(batch.runs)) written.set(entry.index, toHex(entry.data));
+      index += entryCount(batch.runs);
       writer.write([batch], start);
       writer.sync();
       writer.mark();
@@ -128,5 +129,5 @@ function batchAfter(index: number, term: number, turn: number, cut: number | und
     data: random.bytes(40 + random.below(40)),
   }));
   const hardState = turn === 1 ? { term, vote: "s", mustReach: 0 } : undefined;
-  return { epoch: turn, truncateAfter: cut, reset: undefined, hardState, entries };
+  return { epoch: turn, truncateAfter: cut, reset: undefined, hardState, runs: packEntries(entries) };
 }

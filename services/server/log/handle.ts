@@ -1,8 +1,8 @@
 import type { Worker } from "node:worker_threads";
 import { assert, type Failure, failure } from "#core/base";
-import type { LogBatch, LogEntry } from "#core/log";
+import type { LogBatch } from "#core/log";
 import { startWorker } from "./start-worker.ts";
-import { commandBytes, encodeCommand, type LogCommand } from "./command.ts";
+import { appendCommands, commandBytes, encodeCommand, type LogCommand } from "./command.ts";
 import { Ring } from "./ring.ts";
 import type { WorkerReport, WorkerStart } from "./worker.ts";
 
@@ -74,7 +74,7 @@ export class LogHandle {
   append(batch: PersistBatch): void {
     const { epoch, index, term } = batch;
     this.#unconfirmed.push({ epoch, index, term });
-    this.#enqueue({ type: "append", batch, isComplete: true });
+    for (const command of appendCommands(batch)) this.#enqueue(command);
   }
 
   /** Recycles the segments that contain only entries before `before`. Those entries must be in a durable snapshot. */
@@ -115,18 +115,13 @@ export class LogHandle {
   /** Moves as many commands into the ring as fit. */
   #flush(): void {
     let count = 0;
-    while (count < this.#waiting.length && this.#push(this.#waiting[count] as LogCommand, count)) count++;
+    while (count < this.#waiting.length && this.#push(this.#waiting[count] as LogCommand)) count++;
     this.#waiting.splice(0, count);
     this.#given += count;
   }
 
-  #push(command: LogCommand, position: number): boolean {
-    const bytes = commandBytes(command);
-    if (bytes <= this.#ring.messageBytesMax) return this.#ring.push(bytes, (target) => encodeCommand(command, target));
-    assert(command.type === "append", "only batches are large");
-    const [front, rest] = splitBatch(command.batch);
-    this.#waiting.splice(position, 1, { ...command, batch: front, isComplete: false }, { ...command, batch: rest });
-    return this.#push(this.#waiting[position] as LogCommand, position);
+  #push(command: LogCommand): boolean {
+    return this.#ring.push(commandBytes(command), (target) => encodeCommand(command, target));
   }
 
   #take(message: Exclude<WorkerReport, { type: "ready" }>): void {
@@ -151,21 +146,4 @@ export class LogHandle {
       "check the disk, and start the agent again; it has stopped because it cannot tell which entries reached the disk";
     this.#listener.fatal(failure("io", `raft log: ${message}`, { cause, hint }));
   }
-}
-
-/**
- * Divides the entries of a batch into two halves. The first half also carries the changes that must come before the
- * entries.
- */
-function splitBatch(batch: LogBatch): readonly [LogBatch, LogBatch] {
-  assert(batch.entries.length > 1, "a single entry fits in the ring");
-  const middle = batch.entries.length >> 1;
-  const part = (entries: readonly LogEntry[]): LogBatch => ({ ...batch, entries });
-  const rest = {
-    ...part(batch.entries.slice(middle)),
-    truncateAfter: undefined,
-    reset: undefined,
-    hardState: undefined,
-  };
-  return [part(batch.entries.slice(0, middle)), rest];
 }

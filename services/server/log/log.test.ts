@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Failure, utf8Encode } from "#core/base";
+import { packEntries } from "#core/raft";
 import { isNewLog, type LogHandle, openLog, type OpenedLog, type PersistBatch } from "#server/log";
 
 const folders: string[] = [];
@@ -60,7 +61,15 @@ function batch(epoch: number, from: number, count: number, bytes = 256): Persist
     data: new Uint8Array(bytes).fill(offset),
   }));
   const index = from + count - 1;
-  return { epoch, index, term: 1, truncateAfter: undefined, reset: undefined, hardState: undefined, entries };
+  return {
+    epoch,
+    index,
+    term: 1,
+    truncateAfter: undefined,
+    reset: undefined,
+    hardState: undefined,
+    runs: packEntries(entries),
+  };
 }
 
 describe("the log's worker", () => {
@@ -143,7 +152,11 @@ describe("the log's worker", () => {
     for (let epoch = 1; epoch <= 40; epoch++) {
       const data = utf8Encode("x".repeat(epoch));
       const entries = [{ index: epoch, term: 1, kind: "command" as const, data }];
-      log.append({ ...batch(epoch, epoch, 1), entries, hardState: { term: epoch, vote: undefined, mustReach: 0 } });
+      log.append({
+        ...batch(epoch, epoch, 1),
+        runs: packEntries(entries),
+        hardState: { term: epoch, vote: undefined, mustReach: 0 },
+      });
     }
     await reached;
     await log.close();

@@ -19,8 +19,8 @@
  */
 import { mkdirSync } from "node:fs";
 import { err, type Failure, failureOf, ok, type Result } from "#core/base";
-import { collectLog, type LogEntry, type LogIdentity, lossAdvice, lossOf, type Recovery } from "#core/log";
-import type { RecoveredState, SnapshotDescription } from "#core/raft";
+import { collectLog, type LogIdentity, lossAdvice, lossOf, type Recovery } from "#core/log";
+import { type Entry, packEntries, type RecoveredState, type SnapshotDescription } from "#core/raft";
 import { LogHandle, type LogListener, type PersistBatch } from "./handle.ts";
 import { RealDisk } from "./real-disk.ts";
 
@@ -50,7 +50,7 @@ export interface OpenedLog {
   readonly log: LogHandle;
   readonly recovery: Recovery;
   /** The entries in the log, in order. Some of them may be in the snapshot too. */
-  readonly entries: readonly LogEntry[];
+  readonly entries: readonly Entry[];
 }
 
 /** Recovers the log in `folder`, which is created if necessary, and starts its worker. */
@@ -96,7 +96,7 @@ export function bootstrapBatch(state: RecoveredState): PersistBatch {
   const { hardState, entries } = state;
   const last = entries.at(-1);
   const position = { index: last?.index ?? 0, term: last?.term ?? 0 };
-  return { epoch: 0, ...position, truncateAfter: undefined, reset: undefined, hardState, entries };
+  return { epoch: 0, ...position, truncateAfter: undefined, reset: undefined, hardState, runs: packEntries(entries) };
 }
 
 /** The state from which core/raft starts. `snapshot` is the one from which the state machine was restored. */

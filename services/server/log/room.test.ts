@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { collectLog, layOutBatch, type LaidOutBatch, LogWriter } from "#core/log";
+import { collectLog, type LogBatch, LogWriter } from "#core/log";
+import { packEntries } from "#core/raft";
 import { SimulatedDisk } from "#test/sim";
 import { Room } from "./room.ts";
 
@@ -34,22 +35,22 @@ class SmallDisk {
     for (let count = 0; count < most; count++) {
       const batch = this.#next();
       if (!this.room.admits([batch])) return count;
-      this.writer.writeLaidOut([batch], 0);
+      this.writer.write([batch], 0);
       this.writer.sync();
       this.#index++;
     }
     return most;
   }
 
-  #next(): LaidOutBatch {
+  #next(): LogBatch {
     const entry = { index: this.#index + 1, term: 1, kind: "command" as const, data: new Uint8Array(1024) };
-    return layOutBatch({
+    return {
       epoch: entry.index,
       truncateAfter: undefined,
       reset: undefined,
       hardState: undefined,
-      entries: [entry],
-    });
+      runs: packEntries([entry]),
+    };
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Disk, type LaidOutBatch, type LogWriter, spareName } from "#core/log";
+import { type Disk, type LogBatch, type LogWriter, spareName } from "#core/log";
 
 /** A quarter of a segment's size is kept free on the disk for snapshots, the client's state and the next start. */
 const RESERVE_PARTS = 4;
@@ -39,7 +39,7 @@ export class Room {
   }
 
   /** Whether these batches can be written now. */
-  admits(batches: readonly LaidOutBatch[]): boolean {
+  admits(batches: readonly LogBatch[]): boolean {
     const needed = this.#writer.bytesNeeded(batches);
     if (needed === 0) return true;
     const hasRoom = this.#freeBytes() >= needed + this.#reserveBytes && this.#hasPrepared();

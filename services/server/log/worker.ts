@@ -1,7 +1,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert, compiledMemory } from "#core/base";
-import { type LaidOutBatch, LogWriter, type Recovery } from "#core/log";
-import { decodeCommand, type WorkerCommand } from "./command.ts";
+import { type LogBatch, LogWriter, type Recovery } from "#core/log";
+import { decodeCommand, type LogCommand } from "./command.ts";
 import { RealDisk } from "./real-disk.ts";
 import { Ring } from "./ring.ts";
 import { Room } from "./room.ts";
@@ -23,7 +23,8 @@ export type WorkerReport =
   /** The disk has no room for the file of the next segment, or has room again. */
   | { readonly type: "low-space"; readonly isLow: boolean };
 
-const GROUP_BYTES_MAX = 8 * 1024 * 1024;
+/** Records are up to three times as large as packed entries, and the log accepts batches of at most 16 MiB. */
+const GROUP_BYTES_MAX = 4 * 1024 * 1024;
 /** The interval at which a full disk is checked again. */
 const RETRY_MS = 500;
 
@@ -35,20 +36,20 @@ function report(message: WorkerReport): void {
   port.postMessage(message);
 }
 
-function batchesOf(commands: readonly WorkerCommand[]): LaidOutBatch[] {
+function batchesOf(commands: readonly LogCommand[]): LogBatch[] {
   return commands.flatMap((command) => (command.type === "append" ? [command.batch] : []));
 }
 
 /** Carries out all waiting commands with one write and one sync. Returns false after `close`. */
 function runGroup(
   writer: LogWriter,
-  commands: readonly WorkerCommand[],
-  batches: readonly LaidOutBatch[],
+  commands: readonly LogCommand[],
+  batches: readonly LogBatch[],
   consume: () => void,
 ): boolean {
   let epoch: number | undefined;
   for (const command of commands) if (command.type === "append" && command.isComplete) epoch = command.batch.epoch;
-  if (batches.length > 0) writer.writeLaidOut(batches, Date.now());
+  if (batches.length > 0) writer.write(batches, Date.now());
   const releases = commands.map((command) => (command.type === "release" ? command.before : 0));
   const isClosing = commands.some((command) => command.type === "close");
   consume();

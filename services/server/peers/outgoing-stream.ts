@@ -1,7 +1,7 @@
 import { type ClientHttp2Stream, constants } from "node:http2";
 import { Duplex } from "node:stream";
 import { MESSAGE_BYTES_MAX } from "#core/rpc";
-import { closeCall, framed, headOf, MessageReader } from "#server/rpc";
+import { closeCall, headOf, MessageReader } from "#server/rpc";
 
 type Done = (error?: Error | null) => void;
 
@@ -11,10 +11,10 @@ type Done = (error?: Error | null) => void;
  */
 const unlimitedMemory = { take: () => true, release: () => undefined };
 
-/** A single message of at least this size is sent without being copied. */
-const LARGE_BYTES = 8 * 1024;
+/** Pieces that are smaller than this on average are joined, because copying them costs less than writing each. */
+const PIECE_BYTES_MIN = 2 * 1024;
 
-/** A gRPC call on the caller's side, as a stream of messages. */
+/** A gRPC call on the caller's side, as a stream of messages. A message may be written as a list of its parts. */
 export class OutgoingStream extends Duplex {
   /** The reason that the other side or the network gave for ending the call. */
   reason: string | undefined;
@@ -44,14 +44,22 @@ export class OutgoingStream extends Duplex {
     this.#call.resume();
   }
 
-  override _writev(writes: { chunk: Uint8Array }[], done: Done): void {
+  override _writev(writes: { chunk: Uint8Array | readonly Uint8Array[] }[], done: Done): void {
     if (this.#call.closed || this.#call.destroyed) return done();
-    const messages = writes.map(({ chunk }) => chunk);
-    const [first] = messages as [Uint8Array];
-    if (messages.length > 1 || first.length < LARGE_BYTES) return void this.#call.write(framed(messages), () => done());
+    const pieces: Uint8Array[] = [];
+    let bytes = 0;
+    for (const { chunk } of writes) {
+      const parts = chunk instanceof Uint8Array ? [chunk] : chunk;
+      const length = parts.reduce((sum, part) => sum + part.length, 0);
+      pieces.push(headOf(length));
+      for (const part of parts) pieces.push(part);
+      bytes += length;
+    }
+    if (bytes < pieces.length * PIECE_BYTES_MIN) return void this.#call.write(Buffer.concat(pieces), () => done());
+    const last = pieces.pop();
     this.#call.cork();
-    this.#call.write(headOf(first));
-    this.#call.write(first, () => done());
+    for (const piece of pieces) this.#call.write(piece);
+    this.#call.write(last, () => done());
     this.#call.uncork();
   }
 

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import { bulkCrc32c, type Timers } from "#core/base";
-import { decodeFrame, encodeFrame, type Message } from "#core/raft";
+import { decodeFrame, frameParts, type Message } from "#core/raft";
 import type { Peers } from "./peers.ts";
 
 /** The maximum number of frames queued for a server. Further ones are dropped, and Raft resends them if necessary. */
@@ -26,7 +26,7 @@ export interface TransportPorts {
 interface Link {
   stream?: Duplex;
   /** The frames that wait until the stream is open. */
-  readonly waiting: Uint8Array[];
+  readonly waiting: Uint8Array[][];
 }
 
 /** Sends Raft's messages over long-lived streams. Each server sends on the streams that it has opened itself. */
@@ -52,7 +52,7 @@ export class RaftTransport {
     if (address === undefined) return;
     const { stream, waiting } = this.#linkTo(address, message.type === "snapshot-chunk" ? SNAPSHOTS : MESSAGES);
     if ((stream?.writableLength ?? waiting.length) >= QUEUED_FRAMES_MAX) return;
-    const frame = encodeFrame(message, { clusterId: clusterId(), incarnation }, this.#checksum);
+    const frame = frameParts(message, { clusterId: clusterId(), incarnation }, this.#checksum);
     if (stream) stream.write(frame);
     else waiting.push(frame);
   }

@@ -18,7 +18,7 @@ test("the announced size of a message is allocated at once only for a trusted ca
   const message = Buffer.alloc(50_000, "content");
   const takenForFirstPiece = (): number => {
     taken = 0;
-    reader.read(Buffer.concat([headOf(message), message.subarray(0, 10)]));
+    reader.read(Buffer.concat([headOf(message.length), message.subarray(0, 10)]));
     const first = taken;
     expect(reader.read(message.subarray(10))).toMatchObject({
       value: [expect.toSatisfy((read) => message.equals(read))],

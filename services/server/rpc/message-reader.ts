@@ -118,7 +118,7 @@ export function framed(messages: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.allocUnsafe(messages.reduce((sum, message) => sum + HEAD_BYTES + message.length, 0));
   let at = 0;
   for (const message of messages) {
-    writeHead(message, bytes, at);
+    writeHead(message.length, bytes, at);
     bytes.set(message, at + HEAD_BYTES);
     at += HEAD_BYTES + message.length;
   }
@@ -126,15 +126,15 @@ export function framed(messages: readonly Uint8Array[]): Buffer {
 }
 
 /** Returns the head of a message, for callers who send the two separately to avoid a copy. */
-export function headOf(message: Uint8Array): Buffer {
+export function headOf(length: number): Buffer {
   const head = Buffer.allocUnsafe(HEAD_BYTES);
-  writeHead(message, head, 0);
+  writeHead(length, head, 0);
   return head;
 }
 
-function writeHead(message: Uint8Array, target: Buffer, at: number): void {
+function writeHead(length: number, target: Buffer, at: number): void {
   target[at] = 0;
-  target.writeUInt32BE(message.length, at + 1);
+  target.writeUInt32BE(length, at + 1);
 }
 
 /** Returns the memory that a message takes. */

@@ -1,6 +1,6 @@
 import type { Result } from "#core/base";
 import type { Command } from "#core/fsm";
-import type { PersistEffect, Raft, RaftStatus } from "#core/raft";
+import { entryCount, lastIndexOf, type PersistEffect, type Raft, type RaftStatus } from "#core/raft";
 import { type MetricName, type Reading, reading, type Telemetry } from "#core/telemetry";
 import { Consensus, type Machine, type Written } from "#server/consensus";
 import { timed } from "./timed.ts";
@@ -154,11 +154,11 @@ class DiskMeter {
   }
 
   append(effect: PersistEffect): void {
-    const last = effect.entries.at(-1);
+    const last = effect.runs.at(-1);
     if (effect.truncateAfter !== undefined) this.#timed = undefined;
     if (last) {
-      this.latestEntries = effect.entries.length;
-      this.#timed ??= { index: last.index, startMs: this.#telemetry.clock.monotonicMs() };
+      this.latestEntries = entryCount(effect.runs);
+      this.#timed ??= { index: lastIndexOf(last), startMs: this.#telemetry.clock.monotonicMs() };
     }
     this.#log.append(effect);
   }

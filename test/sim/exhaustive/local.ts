@@ -3,11 +3,13 @@ import {
   bootstrap,
   configurationOf,
   defaultLimits,
+  packEntries,
   type PersistEffect,
   Raft,
   type RaftEffect,
   type RaftEvent,
   timingOf,
+  unpackEntries,
 } from "#core/raft";
 import { commandOf, Ledger, proposalOf } from "../raft/ledger.ts";
 import { ModelLog } from "../raft/node-log.ts";
@@ -66,7 +68,9 @@ export class LocalServer {
     const initial = configurationOf(servers.map((id) => ({ id, address: id, suffrage: "voter" })));
     const { hardState, entries } = bootstrap(initial);
     const common = { truncateAfter: undefined, reset: undefined };
-    this.#log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);
+    this.#log.begin([
+      { type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, runs: packEntries(entries) },
+    ]);
     this.#log.finish();
     this.#raft = this.#start();
   }
@@ -121,7 +125,7 @@ export class LocalServer {
         this.#oracles.sends(this.#id, effect.message, this.#log.durable);
         if (!lost.includes(effect.message.type)) this.#sends.push(this.#messages.idOf(effect.message));
       } else if (effect.type === "apply")
-        for (const entry of effect.entries)
+        for (const entry of unpackEntries(effect.runs))
           this.#applied.push({ index: entry.index, term: entry.term, proposal: proposalOf(entry) });
       else if (effect.type === "role" && effect.role === "leader" && !effect.established) this.#leads = true;
     }

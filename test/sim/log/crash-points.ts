@@ -1,5 +1,6 @@
 import { Prng, type Random } from "#core/base";
-import { collectLog, type LogBatch, type LogEntry, LogWriter, segmentName } from "#core/log";
+import { collectLog, type LogBatch, LogWriter, segmentName } from "#core/log";
+import { type Entry, packEntries, unpackEntries } from "#core/raft";
 import { DiskFault, SimulatedDisk } from "../disk.ts";
 
 /** The result of a run over all crash points. */
@@ -23,7 +24,7 @@ const survivals: readonly (() => Random)[] = [
 
 /** The state that the log has confirmed, and the batch that was being written when the power failed. */
 class Expectation {
-  entries: readonly LogEntry[] = [];
+  entries: readonly Entry[] = [];
   term = 0;
   /** The log must still contain all entries from this index on. */
   releasedBefore = 0;
@@ -36,9 +37,9 @@ class Expectation {
   }
 }
 
-function after(entries: readonly LogEntry[], batch: LogBatch): LogEntry[] {
+function after(entries: readonly Entry[], batch: LogBatch): Entry[] {
   const kept = entries.filter((entry) => batch.truncateAfter === undefined || entry.index <= batch.truncateAfter);
-  return [...kept, ...batch.entries];
+  return [...kept, ...unpackEntries(batch.runs)];
 }
 
 /**
@@ -55,7 +56,13 @@ function work(disk: SimulatedDisk, expected: Expectation): void {
     const entries = Array.from({ length: 1 + (turn % 3) }, (_, offset) => entryAt(index + 1 + offset, term));
     index += entries.length;
     const hardState = changesTerm ? { term, vote: "s1", mustReach: 0 } : undefined;
-    const batch: LogBatch = { epoch: turn, truncateAfter: cut, reset: undefined, hardState, entries };
+    const batch: LogBatch = {
+      epoch: turn,
+      truncateAfter: cut,
+      reset: undefined,
+      hardState,
+      runs: packEntries(entries),
+    };
     expected.pending = batch;
     writer.write([batch], 0);
     writer.sync();
@@ -68,7 +75,7 @@ function work(disk: SimulatedDisk, expected: Expectation): void {
   }
 }
 
-function entryAt(index: number, term: number): LogEntry {
+function entryAt(index: number, term: number): Entry {
   return { index, term, kind: "command", data: new Uint8Array(40).fill(index % 251) };
 }
 
@@ -110,7 +117,13 @@ function runRestartPoints(): CrashPointResult {
       const { index } = writer.durable;
       if (index > expected.entries.length) expected.confirm();
       const entries = [entryAt(index + 1, 2)];
-      expected.pending = { epoch: 1, truncateAfter: undefined, reset: undefined, hardState: undefined, entries };
+      expected.pending = {
+        epoch: 1,
+        truncateAfter: undefined,
+        reset: undefined,
+        hardState: undefined,
+        runs: packEntries(entries),
+      };
       writer.write([expected.pending], 0);
       writer.sync();
       expected.confirm();
@@ -147,14 +160,14 @@ function recoverLoss(disk: SimulatedDisk, markReady: () => void): void {
   const batch = { epoch: 1, truncateAfter: undefined, reset: undefined, hardState: undefined };
   const before = open(disk);
   for (const part of [[entryAt(1, 1)], entries(2)]) {
-    before.write([{ ...batch, entries: part }], 0);
+    before.write([{ ...batch, runs: packEntries(part) }], 0);
     before.sync();
   }
   before.mark();
   disk.flipBit(segmentName(1), before.durable.offset - 20, 0);
   const after = open(disk);
   markReady();
-  after.write([{ ...batch, hardState: { term: 1, vote: undefined, mustReach: 0 }, entries: entries(2) }], 0);
+  after.write([{ ...batch, hardState: { term: 1, vote: undefined, mustReach: 0 }, runs: packEntries(entries(2)) }], 0);
   after.sync();
 }
 
@@ -226,18 +239,18 @@ function compare(disk: SimulatedDisk, expected: Expectation): string | undefined
 }
 
 /** Whether the log contains exactly the wanted entries from this index on. */
-function holds(found: readonly LogEntry[], wanted: readonly LogEntry[], from: number): boolean {
+function holds(found: readonly Entry[], wanted: readonly Entry[], from: number): boolean {
   const kept = wanted.filter((entry) => entry.index >= from);
   const last = found.filter((entry) => entry.index >= from);
   return (
     kept.length === last.length &&
     kept.every((entry, position) => {
-      const other = last[position] as LogEntry;
+      const other = last[position] as Entry;
       return other.index === entry.index && other.term === entry.term && other.data.join() === entry.data.join();
     })
   );
 }
 
-function describe(entries: readonly LogEntry[]): string {
+function describe(entries: readonly Entry[]): string {
   return `entries ${entries[0]?.index ?? 0} to ${entries.at(-1)?.index ?? 0}`;
 }

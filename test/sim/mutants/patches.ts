@@ -41,8 +41,8 @@ export const mutants: readonly Mutant[] = [
     row: "R4",
     what: "every append cuts off the entries after it",
     file: `${raft}following.js`,
-    from: "entry.index > server.commitIndex && server.log.termAt(entry.index) !== entry.term",
-    to: "entry.index > server.commitIndex",
+    from: "server.log.termAt(index) !== run.term",
+    to: "true",
     witness: seed("plain", 2),
   },
   {

@@ -1,6 +1,13 @@
 import type { Buggify, Random } from "#core/base";
 import { collectLog, type LogBatch, LogWriter, type RecoveryFinding, segmentName, SPARES_MAX } from "#core/log";
-import type { Entry, HardState, PersistEffect, RecoveredState, SnapshotDescription } from "#core/raft";
+import {
+  type Entry,
+  type HardState,
+  packEntries,
+  type PersistEffect,
+  type RecoveredState,
+  type SnapshotDescription,
+} from "#core/raft";
 import { DiskFault, type DiskOperation, SECTOR_BYTES, SimulatedDisk } from "../disk.ts";
 import { Violation } from "./ledger.ts";
 import { ModelLog, type NodeLog } from "./node-log.ts";
@@ -233,7 +240,7 @@ export class ByteLog implements NodeLog {
   #rebuildModel(entries: readonly Entry[], hardState: HardState, baseIndex: number): void {
     const base = { index: baseIndex, term: 0 };
     const common = { term: 0, index: 0, epoch: 0, truncateAfter: undefined };
-    this.#model.begin([{ type: "persist", ...common, hardState, reset: base, entries }]);
+    this.#model.begin([{ type: "persist", ...common, hardState, reset: base, runs: packEntries(entries) }]);
     this.#model.finish();
   }
 }

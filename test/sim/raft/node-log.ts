@@ -1,11 +1,13 @@
 import { assert, type Random } from "#core/base";
 import {
-  type Entry,
   emptyHardState,
+  type Entry,
+  entryCount,
   type HardState,
   type PersistEffect,
   type RecoveredState,
   type SnapshotDescription,
+  unpackEntries,
 } from "#core/raft";
 import type { DurableView } from "./oracles.ts";
 
@@ -64,7 +66,7 @@ export class ModelLog implements NodeLog, DurableView {
   }
 
   finish(): void {
-    for (const effect of this.#inFlight) this.#store(effect, effect.entries.length);
+    for (const effect of this.#inFlight) this.#store(effect, entryCount(effect.runs));
     this.#inFlight = [];
   }
 
@@ -73,9 +75,9 @@ export class ModelLog implements NodeLog, DurableView {
   crash(random: Random): void {
     const count = random.below(this.#inFlight.length + 1);
     this.#inFlight.forEach((effect, position) => {
-      if (position < count) this.#store(effect, effect.entries.length);
+      if (position < count) this.#store(effect, entryCount(effect.runs));
       else if (position === count && random.below(2) === 0)
-        this.#store(effect, random.below(effect.entries.length + 1));
+        this.#store(effect, random.below(entryCount(effect.runs) + 1));
     });
     this.#inFlight = [];
   }
@@ -90,15 +92,14 @@ export class ModelLog implements NodeLog, DurableView {
     this.#base += count;
   }
 
-  #store(effect: PersistEffect, entryCount: number): void {
+  #store(effect: PersistEffect, count: number): void {
     if (effect.hardState !== undefined) this.#hardState = effect.hardState;
     if (effect.reset !== undefined) {
       this.#base = effect.reset.index;
       this.#entries = [];
     }
     if (effect.truncateAfter !== undefined) this.#entries.length = effect.truncateAfter - this.#base;
-    for (let position = 0; position < entryCount; position++) {
-      const entry = effect.entries[position] as Entry;
+    for (const entry of unpackEntries(effect.runs).slice(0, count)) {
       assert(entry.index === this.lastIndex + 1, "the simulated log has no gaps");
       this.#entries.push(entry);
     }

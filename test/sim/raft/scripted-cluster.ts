@@ -6,11 +6,13 @@ import {
   defaultLimits,
   type Entry,
   type Message,
+  packEntries,
   type PersistEffect,
   Raft,
   type RaftEffect,
   type RaftEvent,
   timingOf,
+  unpackEntries,
   votersOf,
 } from "#core/raft";
 import { Ledger, proposalOf, Violation, commandOf } from "./ledger.ts";
@@ -49,7 +51,7 @@ export class ScriptedCluster {
     if (initial) {
       const { hardState, entries } = recovered;
       const common = { truncateAfter: undefined, reset: undefined };
-      log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);
+      log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, runs: packEntries(entries) }]);
       log.finish();
     }
     const raft = this.#raft(id, recovered);
@@ -127,7 +129,7 @@ export class ScriptedCluster {
     else if (effect.type === "send") this.#send(effect.message);
     else if (effect.type === "role")
       this.#say(actor, `${effect.role} in term ${effect.term}${effect.established ? ", established" : ""}`);
-    else if (effect.type === "apply") this.#apply(actor, effect.entries);
+    else if (effect.type === "apply") this.#apply(actor, unpackEntries(effect.runs));
     else if (effect.type === "reply") this.#reply(actor, effect.id, effect.outcome);
   }
 

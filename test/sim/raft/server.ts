@@ -6,6 +6,7 @@ import {
   defaultLimits,
   emptyHardState,
   type LoadChunkEffect,
+  packEntries,
   type PersistEffect,
   Raft,
   type RaftEffect,
@@ -14,6 +15,7 @@ import {
   type SaveChunkEffect,
   type SnapshotDescription,
   timingOf,
+  unpackEntries,
 } from "#core/raft";
 import { type Ledger, Violation } from "./ledger.ts";
 import type { NodeLog } from "./node-log.ts";
@@ -90,7 +92,9 @@ export class SimulatedServer {
   bootstrap(configuration: Configuration): void {
     const { hardState, entries } = bootstrap(configuration);
     const common = { truncateAfter: undefined, reset: undefined };
-    this.log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);
+    this.log.begin([
+      { type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, runs: packEntries(entries) },
+    ]);
     this.log.finish();
     this.raft = this.#make(bootstrap(configuration));
   }
@@ -141,7 +145,7 @@ export class SimulatedServer {
   /** Applies entries. Returns the lowest index that no other server had applied yet, or 0 if there is none. */
   apply(effect: ApplyEffect): number {
     let first = 0;
-    for (const entry of effect.entries) {
+    for (const entry of unpackEntries(effect.runs)) {
       if (entry.index !== this.appliedIndex + 1)
         throw new Violation("contiguous history", `${this.id} applies ${entry.index} after ${this.appliedIndex}`);
       this.appliedIndex = entry.index;

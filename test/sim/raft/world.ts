@@ -4,11 +4,12 @@ import {
   type Configuration,
   configurationOf,
   type Message,
-  type RequestOutcome,
   type RaftEffect,
   type RaftEvent,
   type ReplyEffect,
+  type RequestOutcome,
   type SnapshotDescription,
+  unpackEntries,
 } from "#core/raft";
 import { buggifyOf, type SitesFired } from "../buggify.ts";
 import { DiskFault } from "../disk.ts";
@@ -234,11 +235,11 @@ export class RaftWorld {
   #apply(server: SimulatedServer, effect: ApplyEffect): void {
     const first = server.apply(effect);
     if (first > 0 && this.history !== undefined)
-      for (const entry of effect.entries)
+      for (const entry of unpackEntries(effect.runs))
         if (entry.index >= first) this.history.committed(proposalOf(entry), entry.index);
     if (first > 0 && this.#checksMajority) {
       const { voters } = server.raft;
-      for (const entry of effect.entries)
+      for (const entry of unpackEntries(effect.runs))
         if (entry.index >= first) this.oracles.firstApplied(entry, voters, (id) => this.server(id)?.log.durable);
     }
     this.#noteSnapshot(server, server.takeDueSnapshot());
@@ -381,7 +382,7 @@ function stamp(nowMs: number): string {
 function describe(event: RaftEvent): string {
   if (event.type !== "message") return JSON.stringify(event, (key, value) => (key === "commands" ? "…" : value));
   return JSON.stringify(event.message, (key, value) =>
-    key === "data" ? undefined : key === "entries" ? brief(value) : value,
+    key === "data" ? undefined : key === "runs" ? brief(unpackEntries(value)) : value,
   );
 }
 
