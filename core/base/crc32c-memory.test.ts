@@ -43,7 +43,23 @@ test("compiled memory is used where WebAssembly exists, and plain memory elsewhe
   expect(memory.crc32c(7, 0, 10)).toBe(crc32c(new Uint8Array(10), 7));
 });
 
-test.each([100, 2048, 49_168, 200_001])("the bulk checksum of %i bytes equals that of crc32c", (length) => {
-  const bytes = new Prng(length).bytes(length);
-  expect(bulkCrc32c()(bytes, 7, 16)).toBe(crc32c(bytes, 7, 16));
+test("the bulk checksum equals that of crc32c for any length, start and seed", () => {
+  const bulk = bulkCrc32c();
+  const all = new Prng(1).bytes(300_000);
+  const lengths = fc.oneof(fc.nat(6000), fc.integer({ min: 98_000, max: 101_000 }), fc.nat(all.length));
+  fc.assert(
+    fc.property(lengths, fc.nat(40), fc.integer({ min: 0, max: 2 ** 32 - 1 }), (length, start, seed) => {
+      const bytes = all.subarray(all.length - length);
+      expect(bulk(bytes, seed, start)).toBe(crc32c(bytes, seed, start));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("the bulk checksum works without WebAssembly", () => {
+  const bytes = new Prng(1).bytes(200_001);
+  vi.stubGlobal("WebAssembly", undefined);
+  const checksum = bulkCrc32c()(bytes, 7, 16);
+  vi.unstubAllGlobals();
+  expect(checksum).toBe(crc32c(bytes, 7, 16));
 });

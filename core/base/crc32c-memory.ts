@@ -52,27 +52,6 @@ export function compiledMemory(length: number): ChecksumMemory {
   }
 }
 
-const COPIED_BYTES_MIN = 2048;
-const SCRATCH_BYTES = PAGE_BYTES - TABLES_BYTES;
-
-export type Checksum = (bytes: Uint8Array, seed: number, start: number) => number;
-
-/** Returns a function like `crc32c`. It copies long inputs into compiled memory, which is faster in spite of the copy. */
-export function bulkCrc32c(): Checksum {
-  let scratch: ChecksumMemory | undefined;
-  return (bytes, seed, start) => {
-    if (bytes.length < COPIED_BYTES_MIN) return crc32c(bytes, seed, start);
-    scratch ??= compiledMemory(SCRATCH_BYTES);
-    let crc = seed;
-    for (let at = start; at < bytes.length; at += SCRATCH_BYTES) {
-      const part = bytes.subarray(at, at + SCRATCH_BYTES);
-      scratch.bytes.set(part);
-      crc = scratch.crc32c(crc, 0, part.length);
-    }
-    return crc;
-  };
-}
-
 /** These numbers identify the parameters and local variables of the compiled function. */
 const CRC = 0;
 const AT = 1;

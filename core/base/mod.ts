@@ -21,7 +21,8 @@ export {
   type Timers,
 } from "./contracts.ts";
 export { crc32c } from "./crc32c.ts";
-export { type Checksum, type ChecksumMemory, bulkCrc32c, compiledMemory, plainMemory } from "./crc32c-memory.ts";
+export { bulkCrc32c, type Checksum } from "./crc32c-bulk.ts";
+export { type ChecksumMemory, compiledMemory, plainMemory } from "./crc32c-memory.ts";
 export { ExactNumber } from "./exact-number.ts";
 export {
   type Failure,

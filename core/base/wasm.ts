@@ -10,6 +10,7 @@ export const I64 = 0x7e;
 /** These instructions have no operand. */
 export const op = {
   end: [0x0b],
+  i32Less: [0x49],
   i32LessOrEqual: [0x4d],
   i32And: [0x71],
   i32Xor: [0x73],
@@ -19,6 +20,7 @@ export const op = {
   i32Wrap: [0xa7],
   i64Shr: [0x88],
   i32Eqz: [0x45],
+  v128Xor: [0xfd, 0x51],
 } as const;
 
 export type Code = readonly number[];
@@ -46,6 +48,9 @@ export const tee = (local: number): Code => [0x22, ...unsigned(local)];
 export const load32 = (offset: number): Code => [0x28, 0, ...unsigned(offset)];
 export const load64 = (offset: number): Code => [0x29, 0, ...unsigned(offset)];
 export const load8 = (offset: number): Code => [0x2d, 0, ...unsigned(offset)];
+export const load128 = (offset: number): Code => [0xfd, 0x00, 0, ...unsigned(offset)];
+/** Takes an address and then a vector from the stack. */
+export const store128 = (offset: number): Code => [0xfd, 0x0b, 0, ...unsigned(offset)];
 
 /** Repeats `body` as long as `condition` leaves a value other than 0 on the stack. */
 export function whileLoop(condition: Code, body: Code): Code {
