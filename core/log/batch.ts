@@ -2,7 +2,14 @@ import type { EntryRun } from "#core/raft";
 import type { ByteView } from "./bytes.ts";
 import { entryRecordsBytes, writeEntryRecords } from "./entry-records.ts";
 import { HARD_STATE_BYTES, type StoredHardState, writeHardState } from "./hard-state.ts";
-import { alignedBytes, RECORD_HEADER_BYTES, type RecordKind, sealRecord, writeRecordHeader } from "./record.ts";
+import {
+  alignedBytes,
+  RECORD_HEADER_BYTES,
+  type RecordKind,
+  recordKinds,
+  sealRecord,
+  writeRecordHeader,
+} from "./record.ts";
 import type { Attested } from "./segment.ts";
 
 /**
@@ -107,7 +114,7 @@ export class RecordEncoder {
   }
 
   #seal(kind: RecordKind, length: number): void {
-    writeRecordHeader(this.#view, this.offset, kind, length);
+    writeRecordHeader(this.#view, this.offset, recordKinds[kind], length);
     this.offset = sealRecord(this.#view, this.offset, this.#seed);
     this.count++;
   }

@@ -1,6 +1,13 @@
 import { type EntryRun, PACKED_HEAD_BYTES, packedEnd } from "#core/raft";
 import type { ByteView } from "./bytes.ts";
-import { alignedBytes, ENTRY_PREFIX_BYTES, RECORD_HEADER_BYTES, sealRecord, writeRecordHeader } from "./record.ts";
+import {
+  alignedBytes,
+  ENTRY_PREFIX_BYTES,
+  RECORD_HEADER_BYTES,
+  recordKinds,
+  sealRecord,
+  writeRecordHeader,
+} from "./record.ts";
 
 /** Returns the size of the records that the entries of a run become. */
 export function entryRecordsBytes({ bytes }: EntryRun): number {
@@ -19,6 +26,7 @@ export function entryRecordsBytes({ bytes }: EntryRun): number {
  */
 export function writeEntryRecords(run: EntryRun, view: ByteView, start: number, seed: number): number {
   const { bytes } = view;
+  const kindNumber = recordKinds[run.kind];
   // V8 copies from shared memory byte by byte unless both sides are aligned.
   let at = (bytes.length - run.bytes.length) & ~7;
   let offset = start;
@@ -27,7 +35,7 @@ export function writeEntryRecords(run: EntryRun, view: ByteView, start: number, 
     const dataAt = at + PACKED_HEAD_BYTES;
     const bodyAt = offset + RECORD_HEADER_BYTES;
     at = packedEnd(bytes, at);
-    writeRecordHeader(view, offset, run.kind, ENTRY_PREFIX_BYTES + at - dataAt);
+    writeRecordHeader(view, offset, kindNumber, ENTRY_PREFIX_BYTES + at - dataAt);
     view.setU64(bodyAt, run.firstIndex + position);
     view.setU64(bodyAt + 8, run.term);
     bytes.copyWithin(bodyAt + ENTRY_PREFIX_BYTES, dataAt, at);

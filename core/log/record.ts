@@ -51,11 +51,11 @@ export function alignedBytes(bodyLength: number): number {
  * Writes the header of a record without its checksums, and the zeros after its body. Returns the offset after the
  * record.
  */
-export function writeRecordHeader(view: ByteView, offset: number, kind: RecordKind, length: number): number {
+export function writeRecordHeader(view: ByteView, offset: number, kindNumber: number, length: number): number {
   const end = offset + alignedBytes(length);
   if (end > view.bytes.length) assert(false, "a record fits in its buffer");
   view.setU32(offset, length);
-  view.setU32(offset + 4, recordKinds[kind]);
+  view.setU32(offset + 4, kindNumber);
   for (let at = offset + RECORD_HEADER_BYTES + length; at < end; at++) view.bytes[at] = 0;
   return end;
 }

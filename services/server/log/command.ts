@@ -4,10 +4,10 @@ import { type EntryKind, entryKinds, type EntryRun } from "#core/raft";
 
 /**
  * A command that the main thread sends to the worker through a shared ring buffer. It has at most one run of entries,
- * which limits its size. A batch with more runs is sent in pieces, and `isComplete` is true only for the last one.
+ * which limits its size. A batch with more runs is sent as several commands.
  */
 export type LogCommand =
-  | { readonly type: "append"; readonly batch: LogBatch; readonly isComplete: boolean }
+  | { readonly type: "append"; readonly batch: LogBatch }
   | { readonly type: "release"; readonly before: number }
   | { readonly type: "close" };
 
@@ -18,17 +18,16 @@ const field = {
   type: 0,
   before: 1,
   epoch: 2,
-  isComplete: 3,
-  truncateAfter: 4,
-  resetIndex: 5,
-  resetTerm: 6,
-  term: 7,
-  mustReach: 8,
-  voteBytes: 9,
-  firstIndex: 10,
-  count: 11,
-  runTerm: 12,
-  kind: 13,
+  truncateAfter: 3,
+  resetIndex: 4,
+  resetTerm: 5,
+  term: 6,
+  mustReach: 7,
+  voteBytes: 8,
+  firstIndex: 9,
+  count: 10,
+  runTerm: 11,
+  kind: 12,
 } as const;
 const FIELDS = Object.keys(field).length;
 const HEAD_BYTES = FIELDS * Float64Array.BYTES_PER_ELEMENT;
@@ -38,12 +37,11 @@ const ABSENT = -1;
 /** Divides a batch into commands. The first one carries the changes that must come before the entries. */
 export function appendCommands(batch: LogBatch): LogCommand[] {
   const { epoch, runs } = batch;
-  if (runs.length <= 1) return [{ type: "append", batch, isComplete: true }];
+  if (runs.length <= 1) return [{ type: "append", batch }];
   const later = { epoch, truncateAfter: undefined, reset: undefined, hardState: undefined };
   return runs.map((run, at) => ({
     type: "append",
     batch: { ...(at === 0 ? batch : later), runs: [run] },
-    isComplete: at === runs.length - 1,
   }));
 }
 
@@ -64,7 +62,6 @@ export function encodeCommand(command: LogCommand, target: Uint8Array): void {
   const { epoch, truncateAfter, reset, hardState, runs } = command.batch;
   const vote = voteOf(command.batch);
   head[field.epoch] = epoch;
-  head[field.isComplete] = Number(command.isComplete);
   head[field.truncateAfter] = truncateAfter ?? ABSENT;
   head[field.resetIndex] = reset?.index ?? ABSENT;
   head[field.resetTerm] = reset?.term ?? ABSENT;
@@ -93,7 +90,7 @@ export function decodeCommand(bytes: Uint8Array): LogCommand {
   assert(type !== undefined, "the worker knows every command");
   if (type === "close") return { type };
   if (type === "release") return { type, before: read(field.before) };
-  return { type, batch: decodeBatch(read, bytes), isComplete: read(field.isComplete) === 1 };
+  return { type, batch: decodeBatch(read, bytes) };
 }
 
 function decodeBatch(read: (position: number) => number, bytes: Uint8Array): LogBatch {

@@ -33,7 +33,8 @@ export class LogHandle {
   readonly #ring: Ring;
   readonly #listener: LogListener;
   #waiting: LogCommand[] = [];
-  readonly #unconfirmed: { readonly epoch: number; readonly index: number; readonly term: number }[] = [];
+  /** For each unfinished command, the batch that it completes, if any. */
+  readonly #unfinished: (PersistBatch | undefined)[] = [];
   /** The number of commands that the worker has received and not finished. */
   #given = 0;
   #isFlushScheduled = false;
@@ -51,7 +52,8 @@ export class LogHandle {
     this.#ready = new Promise((resolve, reject) => {
       this.#worker.once("error", reject);
       this.#worker.on("message", (message: WorkerReport) => {
-        if (message.type !== "ready") return this.#take(message);
+        if (typeof message === "number") return this.#finished(message);
+        if (message.type === "low-space") return this.#noteSpace(message.isLow);
         this.#isReady = true;
         resolve();
       });
@@ -72,9 +74,8 @@ export class LogHandle {
 
   /** Queues a batch. `durable(epoch, …)` is called once this batch and everything before it is on disk. */
   append(batch: PersistBatch): void {
-    const { epoch, index, term } = batch;
-    this.#unconfirmed.push({ epoch, index, term });
-    for (const command of appendCommands(batch)) this.#enqueue(command);
+    const commands = appendCommands(batch);
+    for (const command of commands) this.#enqueue(command, command === commands.at(-1) ? batch : undefined);
   }
 
   /** Recycles the segments that contain only entries before `before`. Those entries must be in a durable snapshot. */
@@ -98,9 +99,10 @@ export class LogHandle {
     await this.#worker.terminate();
   }
 
-  #enqueue(command: LogCommand): void {
+  #enqueue(command: LogCommand, completed?: PersistBatch): void {
     assert(!this.#isOver, "the log is open");
     this.#waiting.push(command);
+    this.#unfinished.push(completed);
     if (command.type === "close") this.#isOver = true;
     // An idle worker gets the command at once. Further commands of this turn will form the next group.
     if (this.#given === 0) return this.#flush();
@@ -124,19 +126,17 @@ export class LogHandle {
     return this.#ring.push(commandBytes(command), (target) => encodeCommand(command, target));
   }
 
-  #take(message: Exclude<WorkerReport, { type: "ready" }>): void {
-    if (message.type === "low-space") {
-      this.#isLow = message.isLow;
-      return this.#listener.lowSpace(message.isLow);
-    }
-    this.#given -= message.commands;
+  #noteSpace(isLow: boolean): void {
+    this.#isLow = isLow;
+    this.#listener.lowSpace(isLow);
+  }
+
+  #finished(commands: number): void {
+    this.#given -= commands;
     assert(this.#given >= 0, "the worker does only what it was given");
     if (this.#waiting.length > 0) this.#flush();
-    if (message.epoch === undefined) return;
-    const count = this.#unconfirmed.findIndex((batch) => batch.epoch === message.epoch) + 1;
-    const confirmed = this.#unconfirmed.splice(0, count).at(-1);
-    assert(confirmed !== undefined, () => `the worker confirms epoch ${message.epoch}, which is not outstanding`);
-    this.#listener.durable(confirmed.epoch, confirmed.index, confirmed.term);
+    const confirmed = this.#unfinished.splice(0, commands).findLast((batch) => batch !== undefined);
+    if (confirmed) this.#listener.durable(confirmed.epoch, confirmed.index, confirmed.term);
   }
 
   #fail(message: string, cause?: Error): void {

@@ -14,6 +14,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
+import { performance } from "node:perf_hooks";
 import { type Disk, readFully } from "#core/log";
 
 const FILE_MODE = 0o600;

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert, compiledMemory } from "#core/base";
 import { type LogBatch, LogWriter, type Recovery } from "#core/log";
-import { decodeCommand, type LogCommand } from "./command.ts";
+import { decodeCommand } from "./command.ts";
 import { RealDisk } from "./real-disk.ts";
 import { Ring } from "./ring.ts";
 import { Room } from "./room.ts";
@@ -18,8 +18,8 @@ export interface WorkerStart {
 /** A report from the worker. An exception in the worker makes the process stop; see mod.ts. */
 export type WorkerReport =
   | { readonly type: "ready" }
-  /** The worker has finished `commands` commands. `epoch` is that of the last complete batch among them. */
-  | { readonly type: "done"; readonly commands: number; readonly epoch: number | undefined }
+  /** The worker has finished this many further commands. A plain number is much cheaper to send than an object. */
+  | number
   /** The disk has no room for the file of the next segment, or has room again. */
   | { readonly type: "low-space"; readonly isLow: boolean };
 
@@ -36,28 +36,22 @@ function report(message: WorkerReport): void {
   port.postMessage(message);
 }
 
-function batchesOf(commands: readonly LogCommand[]): LogBatch[] {
-  return commands.flatMap((command) => (command.type === "append" ? [command.batch] : []));
+/** The commands that are carried out together, with one write and one sync. */
+interface Group {
+  readonly batches: LogBatch[];
+  releaseBefore: number;
+  isClosing: boolean;
 }
 
-/** Carries out all waiting commands with one write and one sync. Returns false after `close`. */
-function runGroup(
-  writer: LogWriter,
-  commands: readonly LogCommand[],
-  batches: readonly LogBatch[],
-  consume: () => void,
-): boolean {
-  let epoch: number | undefined;
-  for (const command of commands) if (command.type === "append" && command.isComplete) epoch = command.batch.epoch;
-  if (batches.length > 0) writer.write(batches, Date.now());
-  const releases = commands.map((command) => (command.type === "release" ? command.before : 0));
-  const isClosing = commands.some((command) => command.type === "close");
-  consume();
-  if (batches.length > 0) writer.sync();
-  report({ type: "done", commands: commands.length, epoch });
-  const before = Math.max(0, ...releases);
-  if (before > 0) writer.release(before);
-  return !isClosing;
+function groupOf(messages: readonly Uint8Array[]): Group {
+  const group: Group = { batches: [], releaseBefore: 0, isClosing: false };
+  for (const message of messages) {
+    const command = decodeCommand(message);
+    if (command.type === "append") group.batches.push(command.batch);
+    else if (command.type === "release") group.releaseBefore = Math.max(group.releaseBefore, command.before);
+    else group.isClosing = true;
+  }
+  return group;
 }
 
 function run(): void {
@@ -78,14 +72,18 @@ function run(): void {
       ring.wait(seen, room.isLow ? RETRY_MS : undefined);
       continue;
     }
-    const commands = messages.map(decodeCommand);
-    const batches = batchesOf(commands);
+    const { batches, releaseBefore, isClosing } = groupOf(messages);
     // A group without batches runs even on a full disk. It writes nothing, and releasing old entries may make room.
     if (batches.length > 0 && !room.admits(batches)) {
       ring.wait(seen, RETRY_MS);
       continue;
     }
-    if (!runGroup(writer, commands, batches, () => ring.consume(head))) break;
+    if (batches.length > 0) writer.write(batches, Date.now());
+    ring.consume(head);
+    if (batches.length > 0) writer.sync();
+    report(messages.length);
+    if (releaseBefore > 0) writer.release(releaseBefore);
+    if (isClosing) break;
   }
   writer.mark();
   writer.note();
