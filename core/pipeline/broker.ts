@@ -60,7 +60,9 @@ export class Broker {
 
   /** The number of evaluations that a worker could take now. */
   get readyCount(): number {
-    return [...this.#ready.values()].reduce((count, heap) => count + heap.size, 0);
+    let count = 0;
+    for (const heap of this.#ready.values()) count += heap.size;
+    return count;
   }
 
   /** Adds an evaluation, which will not be handed out before `delayMs` have passed. */

@@ -217,7 +217,8 @@ class Duties {
     const gain = roomGainOf(store, changes);
     if (gain) this.#retry(this.#blocked.unblock(gain, store));
     this.#retry(this.#blocked.unblockByQuota(changes, store));
-    this.#ports.workReady();
+    // A worker that is woken in vain takes a turn away from other background work, such as applying entries.
+    if (this.broker.readyCount > 0) this.#ports.workReady();
   }
 
   heard(nodeId: string): number {
