@@ -16,9 +16,8 @@ const VERSION_DIGITS = 16;
 
 /** Returns the key of a row: its namespace and id, separated by a NUL character, which neither of them may contain. */
 export function rowKey(namespace: string, ...parts: readonly string[]): string {
-  let key = namespace;
-  for (const part of parts) key += SEPARATOR + part;
-  return key;
+  // Unlike `+`, `join` makes a flat string, which the tree can compare without following a further pointer.
+  return [namespace, ...parts].join(SEPARATOR);
 }
 
 /** Returns the key of a job version in `jobVersions` and `submissions`. */
@@ -68,5 +67,5 @@ export class RowTable<T> {
 }
 
 function compareKeys(left: string, right: string): number {
-  return left < right ? -1 : left > right ? 1 : 0;
+  return left < right ? -1 : left === right ? 0 : 1;
 }

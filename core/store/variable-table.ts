@@ -4,6 +4,13 @@ import { RowTable, rowKey } from "./row-table.ts";
 import { RowsByKey } from "./rows-by-key.ts";
 import { Sums, variableSizeBytes } from "./storage-sizes.ts";
 
+interface Place {
+  readonly namespace: string;
+  readonly path: string;
+  readonly key: string;
+  variable: StoredVariable | undefined;
+}
+
 /** The variables of a region. Their items stay encrypted here. */
 export class VariableTable {
   /** The rows are ordered by namespace and path. */
@@ -13,13 +20,21 @@ export class VariableTable {
   readonly #byKey = new RowsByKey<StoredVariable>();
   readonly #locked = new RowTable<StoredVariable>();
   readonly #note: (change: RowChange) => void;
+  /** The result of the latest search. A write asks for the same variable several times, and each search walks the tree. */
+  #latest: Place | undefined;
 
   constructor(note: (change: RowChange) => void) {
     this.#note = note;
   }
 
   get(namespace: string, path: string): StoredVariable | undefined {
-    return this.rows.get(rowKey(namespace, path));
+    return this.#find(namespace, path).variable;
+  }
+
+  #find(namespace: string, path: string): Place {
+    if (this.#latest?.path === path && this.#latest.namespace === namespace) return this.#latest;
+    const key = rowKey(namespace, path);
+    return (this.#latest = { namespace, path, key, variable: this.rows.get(key) });
   }
 
   /** This is much faster than `get` in a large table, because few variables are locked. */
@@ -46,22 +61,23 @@ export class VariableTable {
 
   /** Stores a variable without waking blocking queries. Use it for changes that readers cannot see. */
   putSilently(variable: StoredVariable): void {
-    const key = rowKey(variable.namespace, variable.path);
-    this.#removeFromIndexes(key);
-    this.rows.set(key, variable);
+    const place = this.#find(variable.namespace, variable.path);
+    this.#removeFromIndexes(place);
+    place.variable = variable;
+    this.rows.set(place.key, variable);
     this.sizesBytes.add(variable.namespace, variableSizeBytes(variable));
     if (variable.encrypted) this.#byKey.add(variable.encrypted.keyId, variable);
-    if (variable.lock) this.#locked.set(key, variable);
+    if (variable.lock) this.#locked.set(place.key, variable);
   }
 
   delete(namespace: string, path: string): void {
-    const key = rowKey(namespace, path);
-    this.#removeFromIndexes(key);
-    if (this.rows.delete(key)) this.#note({ table: "variables", id: path, namespace, kind: "delete" });
+    const place = this.#find(namespace, path);
+    this.#removeFromIndexes(place);
+    place.variable = undefined;
+    if (this.rows.delete(place.key)) this.#note({ table: "variables", id: path, namespace, kind: "delete" });
   }
 
-  #removeFromIndexes(key: string): void {
-    const known = this.rows.get(key);
+  #removeFromIndexes({ key, variable: known }: Place): void {
     if (known) this.sizesBytes.add(known.namespace, -variableSizeBytes(known));
     if (known?.encrypted) this.#byKey.delete(known.encrypted.keyId, known);
     if (known?.lock) this.#locked.delete(key);
