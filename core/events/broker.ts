@@ -93,9 +93,11 @@ export class EventBroker {
 
   changed(changes: ChangeSet, store: Store): void {
     for (const subscription of this.#subscriptions) subscription.noteEntry(changes.entryBytes ?? 0);
-    const isCopied = this.#allocationReaders > 0 || this.#mayCopy(changes.allocations.length);
-    if (!isCopied) this.#gapIndex = changes.index;
-    const events = rowEvents(changes, store).concat(isCopied ? allocationEvents(changes, store) : []);
+    const needsCopies = changes.allocations.length > 0 || changes.rows.some((row) => row.services);
+    const isCopied = needsCopies && (this.#allocationReaders > 0 || this.#mayCopy(changes.allocations.length));
+    if (needsCopies && !isCopied) this.#gapIndex = changes.index;
+    const events = rowEvents(changes, store);
+    if (isCopied) for (const event of allocationEvents(changes, store)) events.push(event);
     if (events.length === 0) return;
     const batch = { index: changes.index, events };
     for (const subscription of this.#subscriptions) subscription.offer(batch);
