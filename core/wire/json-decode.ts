@@ -60,10 +60,12 @@ function readerOf(struct: Struct, form: Form): Reader {
     if (typeof value !== "object" || Array.isArray(value)) throw mismatch(value, path, `a ${struct.name} object`);
     return readObject(value as Readonly<Record<string, unknown>>, path);
   };
+  let blank: Readonly<Record<string, unknown>> | undefined;
   const readObject = (source: Readonly<Record<string, unknown>>, path: string): unknown => {
-    const result: Record<string, unknown> = {};
-    for (const [name, { initial }] of members) result[name] = initial();
-    for (const [wire, item] of Object.entries(source)) {
+    blank ??= Object.fromEntries([...members].map(([name, { initial }]) => [name, initial()]));
+    const result = { ...blank };
+    for (const wire of Object.keys(source)) {
+      const item = source[wire];
       const name = nameOf(wire);
       const member = name === undefined ? undefined : members.get(name);
       if (name !== undefined && member && item !== null) result[name] = member.read(item, `${path}.${wire}`);
