@@ -93,3 +93,27 @@ test("relays to a former leader are closed after a short delay", async () => {
   await clock.pass(1000);
   expect(relay.destroyed).toBe(true);
 });
+
+test("an early confirmation holds only after a round that began later, and only while this server leads", async () => {
+  const { route, rounds, elect } = routeTo("self");
+  await settled();
+  const holds = route.confirmEarly();
+  rounds[0]?.(ok(undefined));
+  await settled();
+  expect(holds?.()).toBe(false);
+  rounds[1]?.(ok(undefined));
+  await settled();
+  expect(holds?.()).toBe(true);
+  await elect("next");
+  expect([holds?.(), route.confirmEarly()]).toEqual([false, undefined]);
+});
+
+test("an early confirmation that the majority refuses does not hold", async () => {
+  const { route, rounds, elect } = routeTo("other");
+  await elect("self");
+  const holds = route.confirmEarly();
+  await settled();
+  for (const answer of rounds) answer(err("no_leader", "No cluster leader"));
+  await settled();
+  expect(holds?.()).toBe(false);
+});

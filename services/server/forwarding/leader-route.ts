@@ -33,6 +33,13 @@ type Destination = Duplex | "here";
 
 const HERE = ok<Destination>("here");
 
+/** One question to the majority whether this server still leads. */
+interface Confirmation {
+  readonly answer: Promise<boolean>;
+  /** Whether the majority has already confirmed it, and this server knows of no other leader. */
+  readonly holds: () => boolean;
+}
+
 /** Finds the leader for a request, and holds the request while there is none. */
 export class LeaderRoute {
   readonly batches: RelayBatches;
@@ -48,7 +55,7 @@ export class LeaderRoute {
   /** The open relays, each with the address of the server at its other end. */
   readonly #relays = new Map<Duplex, string>();
   /** The confirmation that the requests of this turn wait for. It has not been asked for yet. */
-  #nextConfirmation: Promise<boolean> | undefined = undefined;
+  #nextConfirmation: Confirmation | undefined = undefined;
 
   constructor(ports: LeaderRoutePorts) {
     this.#ports = ports;
@@ -96,8 +103,24 @@ export class LeaderRoute {
   reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
     const endMs = this.#ports.clock.monotonicMs() + HOLD_MAX_MS;
     if (!this.#ports.isLeading() || !isWanted()) return this.#search(kind, callerAddress, isWanted, endMs);
-    this.#nextConfirmation ??= this.#confirmAtEndOfTurn();
-    return this.#nextConfirmation.then((leads) => (leads ? HERE : this.#search(kind, callerAddress, isWanted, endMs)));
+    const { answer } = this.#confirmation();
+    return answer.then((leads) => (leads ? HERE : this.#search(kind, callerAddress, isWanted, endMs)));
+  }
+
+  /**
+   * Begins to confirm the leadership for a request that has arrived but must wait for its turn. If the returned function
+   * says true by then, the request does not need `reach`.
+   */
+  confirmEarly(): (() => boolean) | undefined {
+    return this.#ports.isLeading() && !this.isAlone ? this.#confirmation().holds : undefined;
+  }
+
+  #confirmation(): Confirmation {
+    if (this.#nextConfirmation) return this.#nextConfirmation;
+    let isConfirmed = false;
+    const answer = this.#confirmAtEndOfTurn();
+    void answer.then((leads) => (isConfirmed = leads));
+    return (this.#nextConfirmation = { answer, holds: () => isConfirmed && this.#ports.isLeading() });
   }
 
   /**

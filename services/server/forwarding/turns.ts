@@ -13,8 +13,13 @@ export class Turns {
     this.#nextTurn = nextTurn;
   }
 
+  /** Whether a further caller would have to wait for a later turn. */
+  get isFull(): boolean {
+    return this.#begun === CALLERS_PER_TURN;
+  }
+
   add(begin: () => void): void {
-    if (this.#begun === CALLERS_PER_TURN) return void this.#waiting.push(begin);
+    if (this.isFull) return void this.#waiting.push(begin);
     if (this.#begun++ === 0) this.#nextTurn(() => this.#beginWaiting());
     begin();
   }

@@ -27,6 +27,8 @@ export interface Exchange {
   readonly incoming: IncomingMessage;
   readonly response: ServerResponse;
   readonly isWebSocket: boolean;
+  /** Whether a majority has confirmed since the arrival of the request that this server leads. */
+  readonly isConfirmed?: (() => boolean) | undefined;
   /** A successful answer from another server is held back until this resolves. */
   readonly beforeSuccess?: () => Promise<void>;
 }

@@ -138,7 +138,7 @@ interface Overview {
 
 export interface HttpPorts {
   readonly state: StatePort;
-  readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
+  readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "confirmEarly" | "atEndOfTerm">;
   readonly jobs: Jobs;
   readonly regionalJobs: RegionalJobs;
   readonly rollouts: RolloutsPort;

@@ -12,7 +12,8 @@ const HTML = "text/html; charset=utf-8";
 export interface Outgoing {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Buffer | AsyncIterable<Uint8Array | string>;
+  /** A string is always short. */
+  readonly body: string | Buffer | AsyncIterable<Uint8Array | string>;
 }
 
 export interface RespondOptions {
@@ -22,6 +23,8 @@ export interface RespondOptions {
   readonly yieldQueue: YieldQueue;
 }
 
+/** A body up to this length stays a string, which Node.js sends together with the headers without allocating a buffer. */
+const SHORT_LENGTH = 4096;
 /** The approximate length of the parts in which a long list is sent. */
 const PART_LENGTH = 64 * 1024;
 /** The gzip level for long lists. They are repetitive, so the fastest level already makes them small. */
@@ -30,7 +33,7 @@ const LONG_LIST_LEVEL = 1;
 /** Compresses in another thread, because 50 MB take about 1 s. */
 const compressed = promisify<Buffer, Buffer>(gzip);
 
-export async function respond(reply: Reply, options: RespondOptions): Promise<Outgoing> {
+export function respond(reply: Reply, options: RespondOptions): Promise<Outgoing> | Outgoing {
   const common = { Vary: "Accept-Encoding", ...options.extraHeaders, ...reply.headers };
   if (reply.kind === "stream")
     return { status: 200, headers: { ...common, "Content-Type": reply.contentType }, body: reply.chunks };
@@ -38,17 +41,18 @@ export async function respond(reply: Reply, options: RespondOptions): Promise<Ou
   if (reply.kind === "empty") return { status: reply.status, headers: common, body: Buffer.alloc(0) };
   const contentType = reply.kind === "json" ? "application/json" : reply.kind === "html" ? HTML : TEXT;
   const headers = { "Content-Type": contentType, ...common, ...(options.gzip && { "Content-Encoding": "gzip" }) };
+  const status = reply.status ?? 200;
+  const text = reply.kind === "json" ? reply.json : reply.text;
+  const isIndented = options.pretty && reply.kind === "json";
+  if (!reply.bodies && !options.gzip && !isIndented && text.length <= SHORT_LENGTH)
+    return { status, headers, body: text };
   const form = `${options.pretty} ${options.gzip}`;
-  const body = reply.bodies?.get(form) ?? bytesOf(reply, options);
-  reply.bodies?.set(form, body);
-  return { status: reply.status ?? 200, headers, body: await body };
+  const bytes = reply.bodies?.get(form) ?? bytesOf(isIndented ? `${indentJson(text)}\n` : text, options);
+  reply.bodies?.set(form, bytes);
+  return bytes.then((body) => ({ status, headers, body }));
 }
 
-async function bytesOf(
-  reply: Exclude<Reply, { kind: "stream" | "empty" | "list" }>,
-  options: RespondOptions,
-): Promise<Buffer> {
-  const text = reply.kind !== "json" ? reply.text : options.pretty ? `${indentJson(reply.json)}\n` : reply.json;
+async function bytesOf(text: string, options: RespondOptions): Promise<Buffer> {
   return options.gzip ? compressed(Buffer.from(text)) : Buffer.from(text);
 }
 

@@ -149,18 +149,23 @@ export class HttpServer {
 
   #enqueue(incoming: IncomingMessage, response: ServerResponse): void {
     const { socket } = incoming;
-    const begin = (): void => {
-      if (!socket.destroyed) this.#serve(incoming, response).catch((error) => this.#fail(error, response));
-    };
-    this.#pipelining.inTurn(socket, response, () => this.#turns.add(begin));
+    this.#pipelining.inTurn(socket, response, () => {
+      const isConfirmed = this.#turns.isFull ? this.#ports.route.confirmEarly() : undefined;
+      this.#turns.add(() => {
+        if (socket.destroyed) return;
+        this.#serve(incoming, response, isConfirmed).catch((error) => this.#fail(error, response));
+      });
+    });
   }
 
-  async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #serve(incoming: IncomingMessage, response: ServerResponse, isConfirmed?: () => boolean): Promise<void> {
     const exchange = {
       url: incoming.url ?? "/",
       incoming,
       response,
       isWebSocket: this.#webSockets.isAskedBy(incoming),
+      // The confirmation would be old by the time a slow body has arrived.
+      isConfirmed: incoming.complete ? isConfirmed : undefined,
     };
     const url = splitUrl(exchange.url);
     const target = this.#route(url, exchange);
@@ -193,7 +198,8 @@ export class HttpServer {
     this.#ports.report(failureOf(error));
     if (response.headersSent) return void response.destroy();
     for (const name of response.getHeaderNames()) response.removeHeader(name);
-    respond(failed(INTERNAL), { pretty: false, gzip: false, extraHeaders: {}, yieldQueue: this.#ports.yieldQueue })
+    const plain = { pretty: false, gzip: false, extraHeaders: {}, yieldQueue: this.#ports.yieldQueue };
+    Promise.resolve(respond(failed(INTERNAL), plain))
       .then((outgoing) => send(outgoing, response))
       .catch(() => response.destroy());
   }
@@ -283,8 +289,8 @@ export class HttpServer {
       if (place.value === "forwarded") return place.value;
     }
     const readsTokens = this.#guard.authenticates(request, credentials);
-    const current = await this.#awaitCurrent(request, readsTokens);
-    if (!current.ok) return failed(current.failure);
+    const current = this.#isCurrent ? undefined : await this.#awaitCurrent(request, readsTokens);
+    if (current?.ok === false) return failed(current.failure);
     if (ports.sharedRules.authority.authoritativeRegion !== ports.region) {
       const place = await consultAuthority(request, readsTokens ? credentials.token : "", exchange, ports);
       if (!place.ok) return failed(place.failure);
@@ -318,7 +324,8 @@ export class HttpServer {
     const ports = this.#ports;
     if (region === ALL_REGIONS) return prepareEverywhere(request, exchange, ports);
     if (region !== ports.region) return bringToRegion(region, request, exchange, ports);
-    return !ports.route.isAlone && needsLeader(request) ? bringToLeader(request, exchange, ports) : undefined;
+    const isForHere = ports.route.isAlone || exchange.isConfirmed?.() || !needsLeader(request);
+    return isForHere ? undefined : bringToLeader(request, exchange, ports);
   }
 
   /** Delays a request that reads the state until the server has applied its log after a start. */
