@@ -4,6 +4,7 @@ import {
   bootstrap,
   configurationOf,
   defaultLimits,
+  DISK_STALL_MS,
   type Message,
   Raft,
   type RecoveredState,
@@ -107,11 +108,24 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
     }
     const consensus = consensusOf(setup, machine, { recovered, store, snapshots, log });
     durable = (epoch, index, term) => consensus.durable(epoch, index, term);
+    explainResignations(consensus, directory, machine);
     return { consensus, log, disk };
   } catch (error) {
     await log.close();
     throw error;
   }
+}
+
+/** A disk that hangs reports no error, so nothing else would say why the region has changed its leader. */
+function explainResignations(consensus: Consensus, { root }: DataDirectory, { logger }: Machine): void {
+  let wasLeader = false;
+  consensus.onLeadership(({ isLeader }) => {
+    if (wasLeader && !isLeader && consensus.writeWaitMs > DISK_STALL_MS)
+      logger.log("warn", "this server no longer leads, and its Raft log is waiting for the disk", {
+        hint: `check whether the disk of ${root} hangs, or is frozen for a backup`,
+      });
+    wasLeader = isLeader;
+  });
 }
 
 function segmentBytesOf({ settings, isDev }: AgentOptions): Result<number> {

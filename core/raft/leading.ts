@@ -8,11 +8,15 @@ import type { Server } from "./server.ts";
 import { beginSnapshotTransfer, loadChunk } from "./snapshot-sending.ts";
 import { bestPlacedVoter, expireTransfer } from "./transfer.ts";
 
+/** A leader's disk counts as stalled after this time, or after the election timeout if that is longer. */
+export const DISK_STALL_MS = 2000;
+
 /** Does the leader's periodic work: heartbeats, retries and the quorum check. */
 export function leaderTick(server: Server, leadership: Leadership): void {
   expireTransfer(server, leadership);
   if (server.nowMs < leadership.heartbeatAtMs) return;
   if (!hasQuorum(server, leadership)) return becomeFollower(server, server.term, undefined);
+  if (isHeldUpByDisk(server)) return resign(server, leadership);
   leadership.heartbeatAtMs = server.nowMs + server.options.timing.heartbeatMs;
   if (!server.buggify("raft/heartbeat/skip")) broadcastHeartbeats(server, leadership);
   for (const progress of leadership.progress.values()) retry(server, leadership, progress.id);
@@ -24,6 +28,14 @@ function hasQuorum(server: Server, leadership: Leadership): boolean {
     const progress = leadership.progress.get(id);
     return id === server.id || (progress !== undefined && server.nowMs - progress.contactMs <= server.electionMs);
   });
+}
+
+/**
+ * Whether the other servers have committed entries that the leader's stalled disk still lacks. The leader can then
+ * answer nothing, because it applies only what is on its own disk, yet its heartbeats would prevent an election.
+ */
+function isHeldUpByDisk({ commitIndex, writes, nowMs, electionMs }: Server): boolean {
+  return commitIndex > writes.durableIndex && writes.waitMs(nowMs) > Math.max(DISK_STALL_MS, electionMs);
 }
 
 /** Sends appends and snapshot chunks again if they were not answered in time. */
@@ -71,6 +83,10 @@ export function startReadRound(server: Server, leadership: Leadership): void {
  */
 export function settleMembership(server: Server, leadership: Leadership): void {
   if (server.configurations.isVoter(server.id) || server.appliedIndex < server.configurations.index) return;
+  resign(server, leadership);
+}
+
+function resign(server: Server, leadership: Leadership): void {
   const to = bestPlacedVoter(server, leadership);
   if (to !== undefined) server.send({ type: "timeout-now", from: server.id, to, term: server.term });
   becomeFollower(server, server.term, undefined);

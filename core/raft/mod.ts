@@ -69,6 +69,7 @@ export {
   unpackEntries,
 } from "./entry-run.ts";
 export type { MembershipChange, RaftEvent, RequestId } from "./event.ts";
+export { DISK_STALL_MS } from "./leading.ts";
 export type { AppendRequest, Message, SnapshotDescription } from "./message.ts";
 export { defaultLimits, emptyHardState, type RecoveredState, timingOf } from "./options.ts";
 export { Raft, type RaftStatus } from "./raft.ts";

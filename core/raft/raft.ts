@@ -151,6 +151,11 @@ export class Raft {
     return this.#server.configurations.at(index);
   }
 
+  /** Returns the time for which the oldest write has waited for this server's disk, or 0 if none waits. */
+  diskWaitMs(nowMs: number): number {
+    return this.#server.writes.waitMs(nowMs);
+  }
+
   /** Returns the term of an entry that is still in memory, or of the last entry that was released. */
   termAt(index: number): number | undefined {
     return this.#server.log.termAt(index);

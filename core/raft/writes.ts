@@ -42,6 +42,11 @@ export class Writes {
     return this.#durableIndex;
   }
 
+  /** Returns the time for which the oldest unconfirmed write has waited, or 0 if there is none. */
+  waitMs(nowMs: number): number {
+    return nowMs - (this.#outstanding[0]?.startedMs ?? nowMs);
+  }
+
   isDurable(epoch: number): boolean {
     return epoch <= this.#confirmed;
   }

@@ -294,9 +294,10 @@ export class Consensus {
     });
   }
 
-  /** The time for which the oldest unanswered write has waited, or 0 if there is none. */
+  /** The time for which the oldest write has waited for its answer or for the disk, or 0 if there is none. */
   get writeWaitMs(): number {
-    return this.#proposals.waitMs(this.#ports.clock.monotonicMs());
+    const nowMs = this.#ports.clock.monotonicMs();
+    return Math.max(this.#proposals.waitMs(nowMs), this.#raft.diskWaitMs(nowMs));
   }
 
   /** Proposes all commands of this turn together. */
