@@ -1,5 +1,5 @@
 import type { Worker } from "node:worker_threads";
-import { assert, type Failure, failure } from "#core/base";
+import { assert, type Failure, failure, storageHint } from "#core/base";
 import type { LogBatch } from "#core/log";
 import { startWorker } from "./start-worker.ts";
 import { appendCommands, commandBytes, encodeCommand, type LogCommand } from "./command.ts";
@@ -142,8 +142,7 @@ export class LogHandle {
   #fail(message: string, cause?: Error): void {
     if (this.#isOver || !this.#isReady) return;
     this.#isOver = true;
-    const hint =
-      "check the disk, and start the agent again; it has stopped because it cannot tell which entries reached the disk";
+    const hint = `${storageHint(message, "check the disk")}, and start the agent again; it has stopped because it cannot tell which entries reached the disk`;
     this.#listener.fatal(failure("io", `raft log: ${message}`, { cause, hint }));
   }
 }
