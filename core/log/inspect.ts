@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { EntryKind } from "#core/raft";
+import type { RaftEntryKind } from "#core/raft";
 import { chainOf, readSegmentHeaders } from "./chain.ts";
 import { type Disk, segmentName } from "./disk.ts";
 import type { StoredHardState } from "./hard-state.ts";
@@ -12,7 +12,7 @@ import { checksumSeed, type SegmentHeader } from "./segment.ts";
 export interface InspectFilter {
   readonly from?: number | undefined;
   readonly to?: number | undefined;
-  readonly kind?: EntryKind | undefined;
+  readonly kind?: RaftEntryKind | undefined;
   readonly term?: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export type InspectedRecord =
       readonly offset: number;
       readonly index: number;
       readonly term: number;
-      readonly kind: EntryKind;
+      readonly kind: RaftEntryKind;
       readonly bytes: number;
       /** The time at which the entry's batch was written. */
       readonly timeMs: number;
@@ -119,7 +119,7 @@ function inspectSegment(
   });
 }
 
-function isWanted(filter: InspectFilter, index: number, term: number, kind: EntryKind): boolean {
+function isWanted(filter: InspectFilter, index: number, term: number, kind: RaftEntryKind): boolean {
   if (filter.from !== undefined && index < filter.from) return false;
   if (filter.to !== undefined && index > filter.to) return false;
   if (filter.term !== undefined && term !== filter.term) return false;

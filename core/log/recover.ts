@@ -1,5 +1,5 @@
 import { ok, type Result } from "#core/base";
-import type { EntryKind } from "#core/raft";
+import type { RaftEntryKind } from "#core/raft";
 import { chainOf, describePlace, readSegmentHeaders, type SegmentFiles } from "./chain.ts";
 import { type Disk, type LogIdentity, type Read, segmentName, SLOTS_NAME } from "./disk.ts";
 import { initialHardState, MUST_REACH_NEVER, newerHardState, type StoredHardState } from "./hard-state.ts";
@@ -12,7 +12,7 @@ import { readSlots, type Slot } from "./slots.ts";
 export interface LogVisitor {
   /** Restarts the log after the entry with this index. The visitor must discard all entries that it has received. */
   begin(index: number, term: number): void;
-  entry(index: number, term: number, kind: EntryKind, data: Uint8Array): void;
+  entry(index: number, term: number, kind: RaftEntryKind, data: Uint8Array): void;
   truncateAfter(index: number): void;
 }
 
@@ -310,7 +310,7 @@ class LogRecovery {
     };
   }
 
-  #entry(sequence: number, offset: number, index: number, term: number, kind: EntryKind, data: Uint8Array): void {
+  #entry(sequence: number, offset: number, index: number, term: number, kind: RaftEntryKind, data: Uint8Array): void {
     this.#highestSeen = Math.max(this.#highestSeen, index);
     if (this.#isDamaged) return;
     if (index !== this.#lastIndex + 1) {

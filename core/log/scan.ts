@@ -1,4 +1,4 @@
-import type { EntryKind } from "#core/raft";
+import type { RaftEntryKind } from "#core/raft";
 import { BATCH_BODY_BYTES, BATCH_HEADER_BYTES, MARKER_BODY_BYTES, MARKER_BYTES, readAttested } from "./batch.ts";
 import type { ByteView } from "./bytes.ts";
 import type { Read } from "./disk.ts";
@@ -17,7 +17,7 @@ import { Window } from "./window.ts";
 
 /** Receives the records of a segment in the order of the file. Bytes are valid only during the call. */
 export interface RecordVisitor {
-  entry(index: number, term: number, kind: EntryKind, data: Uint8Array, offset: number): void;
+  entry(index: number, term: number, kind: RaftEntryKind, data: Uint8Array, offset: number): void;
   truncate(index: number): void;
   reset(index: number, term: number): void;
   hardState(state: StoredHardState): void;

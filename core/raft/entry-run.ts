@@ -1,5 +1,5 @@
 import { assert } from "#core/base";
-import { type Entry, ENTRY_BYTES_MAX, type EntryKind, entryKinds } from "./entry.ts";
+import { type Entry, ENTRY_BYTES_MAX, type RaftEntryKind, entryKinds } from "./entry.ts";
 
 /**
  * Consecutive entries of the same term and kind, packed as they travel in a frame. Entries are packed once, and are then
@@ -9,7 +9,7 @@ export interface EntryRun {
   readonly firstIndex: number;
   readonly count: number;
   readonly term: number;
-  readonly kind: EntryKind;
+  readonly kind: RaftEntryKind;
   /** Each entry has its term at offset 0, its kind at 8, the length of its data at 9, and the data at 13. */
   readonly bytes: Uint8Array;
 }

@@ -9,13 +9,13 @@ export type ServerId = string;
  * position in this list.
  */
 export const entryKinds = ["command", "noop", "configuration"] as const;
-export type EntryKind = (typeof entryKinds)[number];
+export type RaftEntryKind = (typeof entryKinds)[number];
 
 /** One entry of the replicated log. Raft does not interpret `data`; the state machine does. */
 export interface Entry {
   readonly index: number;
   readonly term: number;
-  readonly kind: EntryKind;
+  readonly kind: RaftEntryKind;
   readonly data: Uint8Array;
 }
 

@@ -57,7 +57,7 @@ export type {
   TimerEffect,
 } from "./effect.ts";
 export { decodeFrame, encodeFrame, frameParts } from "./frame.ts";
-export { type Entry, ENTRY_BYTES_MAX, type EntryKind, entryKinds } from "./entry.ts";
+export { type Entry, ENTRY_BYTES_MAX, type RaftEntryKind, entryKinds } from "./entry.ts";
 export {
   entryCount,
   type EntryRun,

@@ -1,6 +1,6 @@
 import { assert } from "#core/base";
 import { commitTo } from "./commit.ts";
-import { ENTRY_OVERHEAD_BYTES, type EntryKind } from "./entry.ts";
+import { ENTRY_OVERHEAD_BYTES, type RaftEntryKind } from "./entry.ts";
 import { entryCount, packData, runBytes } from "./entry-run.ts";
 import type { Leadership } from "./leadership.ts";
 import type { AppendResponse } from "./message.ts";
@@ -40,7 +40,7 @@ function syncMembers(server: Server, leadership: Leadership): void {
 export function appendAsLeader(
   server: Server,
   leadership: Leadership,
-  kind: EntryKind,
+  kind: RaftEntryKind,
   payloads: readonly Uint8Array[],
 ): void {
   const runs = packData({ index: server.log.lastIndex + 1, term: server.term, kind }, payloads);

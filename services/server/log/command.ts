@@ -1,6 +1,6 @@
 import { assert, utf8Decode, utf8Encode } from "#core/base";
 import type { LogBatch } from "#core/log";
-import { type EntryKind, entryKinds, type EntryRun } from "#core/raft";
+import { type RaftEntryKind, entryKinds, type EntryRun } from "#core/raft";
 
 /**
  * A command that the main thread sends to the worker through a shared ring buffer. It has at most one run of entries,
@@ -107,6 +107,6 @@ function decodeBatch(read: (position: number) => number, bytes: Uint8Array): Log
 }
 
 function decodeRun(read: (position: number) => number, bytes: Uint8Array): EntryRun {
-  const kind = entryKinds[read(field.kind)] as EntryKind;
+  const kind = entryKinds[read(field.kind)] as RaftEntryKind;
   return { firstIndex: read(field.firstIndex), count: read(field.count), term: read(field.runTerm), kind, bytes };
 }
