@@ -38,11 +38,6 @@ export interface RaftOptions {
    */
   readonly appliedBytesMax: number;
   /**
-   * The limit for the number of those entries. In a flood of small writes, it releases their buffers while they are
-   * young, so that freeing them needs no full garbage collection.
-   */
-  readonly appliedEntriesMax: number;
-  /**
    * The memory limit for applied entries that some follower still lacks. If they take more, that follower gets a
    * snapshot instead.
    */
@@ -68,7 +63,6 @@ export interface RaftOptions {
 export const defaultLimits = {
   trailingEntries: 10_240,
   appliedBytesMax: 64 * 1024 * 1024,
-  appliedEntriesMax: 16_384,
   heldBytesMax: 512 * 1024 * 1024,
   appendBytesMax: 1024 * 1024,
   uncommittedEntriesMax: 65_536,

@@ -18,12 +18,11 @@ const limits = { ...defaultLimits, appliedBytesMax: 64 * KIB, heldBytesMax: 256 
 
 /** A leader whose disk syncs at once. It is the only voter, so it leads from the start. */
 class Leader {
-  readonly raft: Raft;
+  readonly raft = new Raft({ id: "a", timing: timingOf(1), random: new Prng(1), ...limits }, bootstrap(alone));
   #nowMs = 0;
   #request = 0;
 
-  constructor(own: Partial<Record<keyof typeof limits, number>> = {}) {
-    this.raft = new Raft({ id: "a", timing: timingOf(1), random: new Prng(1), ...limits, ...own }, bootstrap(alone));
+  constructor() {
     this.#settle(this.raft.start(0));
     this.step({ type: "timer" });
   }
@@ -133,16 +132,6 @@ describe("memory for applied entries", () => {
     const loaded = { type: "chunk-loaded", to: "b", snapshotId: lost.id, offset: 0, data: new Uint8Array(1) } as const;
     expect(types(leader.step(loaded))).toContain("load-chunk");
     expect(leader.step(loaded)).toMatchObject([{ type: "send", message: { snapshot: rewritten } }]);
-  });
-
-  it("is limited by the number of entries too, unless a follower lacks them", () => {
-    const leader = new Leader({ appliedBytesMax: Infinity, appliedEntriesMax: 20, trailingEntries: 40 });
-    leader.write(200);
-    expect(leader.inMemory).toBeGreaterThanOrEqual(40);
-    expect(leader.inMemory).toBeLessThan(50);
-    leader.answer(lastAppend(leader.add("b")), true, leader.raft.lastIndex);
-    leader.write(150);
-    expect(leader.inMemory).toBeGreaterThanOrEqual(150);
   });
 
   it("is kept for a silent follower up to a limit", () => {

@@ -1,7 +1,7 @@
 import type { Server } from "./server.ts";
 
 /**
- * Entries are released in batches, each time this fraction of a limit has been applied. Releasing them one by
+ * Entries are released in batches, each time this fraction of `appliedBytesMax` has been applied. Releasing them one by
  * one would be slow, because each release copies the list of the remaining entries.
  */
 const PORTION = 1 / 4;
@@ -11,16 +11,13 @@ const PORTION = 1 / 4;
  * only followers may still need them. A follower that needs a released entry gets a snapshot instead.
  */
 export function releaseApplied(server: Server): void {
-  const { log, options, appliedIndex } = server;
-  const { appliedBytesMax, appliedEntriesMax, heldBytesMax, trailingEntries } = options;
-  const entriesMax = Math.max(appliedEntriesMax, trailingEntries);
-  const surplusTo = Math.min(appliedIndex - entriesMax, replaceableTo(server));
-  if (surplusTo - log.baseIndex >= entriesMax * PORTION) log.releaseTo(surplusTo);
+  const { log, options } = server;
+  const { appliedBytesMax, heldBytesMax } = options;
   if (server.appliedSinceReleaseBytes < appliedBytesMax * PORTION) return;
   server.appliedSinceReleaseBytes = 0;
   const hasFollowers = server.configurations.current.members.some((member) => member.id !== server.id);
   log.releaseApplied(hasFollowers ? appliedBytesMax * (1 - PORTION) : 0, replaceableTo(server));
-  log.releaseApplied(heldBytesMax, appliedIndex);
+  log.releaseApplied(heldBytesMax, server.appliedIndex);
 }
 
 /**
