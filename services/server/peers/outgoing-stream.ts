@@ -3,6 +3,9 @@ import { Duplex } from "node:stream";
 import { MESSAGE_BYTES_MAX } from "#core/rpc";
 import { closeCall, headOf, MessageReader } from "#server/rpc";
 
+/** A message may be written as a list of its parts, which saves joining them. */
+export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
+
 type Done = (error?: Error | null) => void;
 
 /**
@@ -14,7 +17,7 @@ const unlimitedMemory = { take: () => true, release: () => undefined };
 /** Pieces that are smaller than this on average are joined, because copying them costs less than writing each. */
 const PIECE_BYTES_MIN = 2 * 1024;
 
-/** A gRPC call on the caller's side, as a stream of messages. A message may be written as a list of its parts. */
+/** A gRPC call on the caller's side, as a stream of messages. */
 export class OutgoingStream extends Duplex {
   /** The reason that the other side or the network gave for ending the call. */
   reason: string | undefined;
@@ -44,7 +47,7 @@ export class OutgoingStream extends Duplex {
     this.#call.resume();
   }
 
-  override _writev(writes: { chunk: Uint8Array | readonly Uint8Array[] }[], done: Done): void {
+  override _writev(writes: { chunk: OutgoingMessage }[], done: Done): void {
     if (this.#call.closed || this.#call.destroyed) return done();
     const pieces: Uint8Array[] = [];
     let bytes = 0;

@@ -1,6 +1,7 @@
 import { Duplex } from "node:stream";
 import { err, ok, type Prng, type Result } from "#core/base";
 import { splitAddress } from "#server/peers";
+import type { OutgoingMessage } from "#server/peers";
 import type { ByteStream } from "#server/rpc";
 import type { Agent, Host } from "./host.ts";
 import type { World } from "./world.ts";
@@ -200,8 +201,8 @@ export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> 
 
   override _read(): void {}
 
-  override _write(message: Uint8Array, _encoding: BufferEncoding, done: () => void): void {
-    const copy = Buffer.from(message);
+  override _write(message: OutgoingMessage, _encoding: BufferEncoding, done: () => void): void {
+    const copy = Buffer.concat([message].flat());
     this.#send((far) => far.destroyed || far.push(copy));
     done();
   }
