@@ -1,7 +1,11 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { YieldQueue } from "./json-list.ts";
 import { respond } from "./respond.ts";
+import { send } from "./send.ts";
 
 test("a long list leaves turns to other work, even if its reader never has to wait", async () => {
   let [nowMs, received] = [performance.now(), ""];
@@ -14,4 +18,15 @@ test("a long list leaves turns to other work, even if its reader never has to wa
   for await (const part of body) received += part.toString();
   expect(await lengthInTurn).toBeLessThan(received.length);
   expect(received).toHaveLength(`[${items.join()}]`.length);
+});
+
+test("each character of a header is sent as one byte", async () => {
+  const token = Buffer.from("default.café").toString("latin1");
+  const options = { pretty: false, gzip: false, extraHeaders: {}, yieldQueue: new YieldQueue() };
+  const outgoing = await respond({ kind: "list", items: [], headers: { "X-Nomad-NextToken": token } }, options);
+  const server = createServer((_, response) => void send(outgoing, response)).listen(0, "127.0.0.1");
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const { headers } = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  expect(headers.get("X-Nomad-NextToken")).toBe(token);
 });

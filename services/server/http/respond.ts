@@ -12,8 +12,7 @@ const HTML = "text/html; charset=utf-8";
 export interface Outgoing {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** A string is always short. */
-  readonly body: string | Buffer | AsyncIterable<Uint8Array | string>;
+  readonly body: Buffer | AsyncIterable<Uint8Array | string>;
 }
 
 export interface RespondOptions {
@@ -23,8 +22,6 @@ export interface RespondOptions {
   readonly yieldQueue: YieldQueue;
 }
 
-/** A body up to this length stays a string, which Node.js sends together with the headers without allocating a buffer. */
-const SHORT_LENGTH = 4096;
 /** The approximate length of the parts in which a long list is sent. */
 const PART_LENGTH = 64 * 1024;
 /** The gzip level for long lists. They are repetitive, so the fastest level already makes them small. */
@@ -42,18 +39,20 @@ export function respond(reply: Reply, options: RespondOptions): Promise<Outgoing
   const contentType = reply.kind === "json" ? "application/json" : reply.kind === "html" ? HTML : TEXT;
   const headers = { "Content-Type": contentType, ...common, ...(options.gzip && { "Content-Encoding": "gzip" }) };
   const status = reply.status ?? 200;
-  const text = reply.kind === "json" ? reply.json : reply.text;
-  const isIndented = options.pretty && reply.kind === "json";
-  if (!reply.bodies && !options.gzip && !isIndented && text.length <= SHORT_LENGTH)
-    return { status, headers, body: text };
+  if (!reply.bodies && !options.gzip) return { status, headers, body: bytesOf(reply, options) };
   const form = `${options.pretty} ${options.gzip}`;
-  const bytes = reply.bodies?.get(form) ?? bytesOf(isIndented ? `${indentJson(text)}\n` : text, options);
+  const bytes = reply.bodies?.get(form) ?? encoded(bytesOf(reply, options), options);
   reply.bodies?.set(form, bytes);
   return bytes.then((body) => ({ status, headers, body }));
 }
 
-async function bytesOf(text: string, options: RespondOptions): Promise<Buffer> {
-  return options.gzip ? compressed(Buffer.from(text)) : Buffer.from(text);
+/** The body must not stay a string, because Node.js would then write the headers as UTF-8 too, not byte by byte. */
+function bytesOf(reply: Exclude<Reply, { kind: "stream" | "empty" | "list" }>, { pretty }: RespondOptions): Buffer {
+  return Buffer.from(reply.kind !== "json" ? reply.text : pretty ? `${indentJson(reply.json)}\n` : reply.json);
+}
+
+function encoded(bytes: Buffer, options: RespondOptions): Promise<Buffer> {
+  return options.gzip ? compressed(bytes) : Promise.resolve(bytes);
 }
 
 /**

@@ -14,7 +14,7 @@ const refusals: ReadonlyMap<string | undefined, readonly [status: number, reason
 
 /** Whether an answer is written in one piece. */
 export function isShort({ body }: Outgoing): boolean {
-  return typeof body === "string" || (Buffer.isBuffer(body) && body.length <= ANSWER_PART_BYTES);
+  return Buffer.isBuffer(body) && body.length <= ANSWER_PART_BYTES;
 }
 
 /** Writes an answer as fast as the caller reads it. It rejects if the source of the body fails. */
@@ -22,10 +22,10 @@ export function send(outgoing: Outgoing, response: ServerResponse): Promise<void
   const { status, headers, body } = outgoing;
   response.statusCode = status;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-  const isWhole = typeof body === "string" || Buffer.isBuffer(body);
-  if (isWhole && status !== NO_CONTENT) response.setHeader("Content-Length", Buffer.byteLength(body));
+  const isWhole = Buffer.isBuffer(body);
+  if (isWhole && status !== NO_CONTENT) response.setHeader("Content-Length", body.length);
   if (isShort(outgoing)) return void response.end(body);
-  const source = Readable.from(Buffer.isBuffer(body) ? partsOfAnswer(body) : body, { objectMode: false });
+  const source = Readable.from(isWhole ? partsOfAnswer(body) : body, { objectMode: false });
   return new Promise((resolve, reject) => {
     const end = (): void => {
       resolve();
