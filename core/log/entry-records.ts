@@ -1,3 +1,4 @@
+import { assert } from "#core/base";
 import { type EntryRun, PACKED_HEAD_BYTES, packedEnd } from "#core/raft";
 import type { ByteView } from "./bytes.ts";
 import {
@@ -28,7 +29,8 @@ export function writeEntryRecords(run: EntryRun, view: ByteView, start: number, 
   const { bytes } = view;
   const kindNumber = recordKinds[run.kind];
   // V8 copies from shared memory byte by byte unless both sides are aligned.
-  let at = (bytes.length - run.bytes.length) & ~7;
+  const copyAt = (bytes.length - run.bytes.length) & ~7;
+  let at = copyAt;
   let offset = start;
   bytes.set(run.bytes, at);
   for (let position = 0; position < run.count; position++) {
@@ -41,5 +43,6 @@ export function writeEntryRecords(run: EntryRun, view: ByteView, start: number, 
     bytes.copyWithin(bodyAt + ENTRY_PREFIX_BYTES, dataAt, at);
     offset = sealRecord(view, offset, seed);
   }
+  assert(offset <= copyAt, "the records have not overwritten their source");
   return offset;
 }

@@ -14,6 +14,7 @@ export const recordKinds = {
 } as const;
 
 export type RecordKind = keyof typeof recordKinds;
+type KindNumber = (typeof recordKinds)[RecordKind];
 
 const kindNames: readonly (RecordKind | undefined)[] = [
   undefined,
@@ -51,7 +52,7 @@ export function alignedBytes(bodyLength: number): number {
  * Writes the header of a record without its checksums, and the zeros after its body. Returns the offset after the
  * record.
  */
-export function writeRecordHeader(view: ByteView, offset: number, kindNumber: number, length: number): number {
+export function writeRecordHeader(view: ByteView, offset: number, kindNumber: KindNumber, length: number): number {
   const end = offset + alignedBytes(length);
   if (end > view.bytes.length) assert(false, "a record fits in its buffer");
   view.setU32(offset, length);

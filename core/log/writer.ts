@@ -4,6 +4,7 @@ import { BATCH_HEADER_BYTES, encodedBytes, type LogBatch, MARKER_BYTES, RecordEn
 import { ByteView } from "./bytes.ts";
 import { type Disk, type LogIdentity, segmentName, SLOTS_NAME, spareName, SPARES_MAX } from "./disk.ts";
 import type { StoredHardState } from "./hard-state.ts";
+import { BATCH_BYTES_MAX } from "./record.ts";
 import type { LiveSegment, Recovery } from "./recover.ts";
 import { type Attested, checksumSeed, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./segment.ts";
 import { SLOT_BYTES, SlotEncoder } from "./slots.ts";
@@ -143,6 +144,7 @@ export class LogWriter {
     assert(this.#pendingEpoch === undefined, "a sync follows every write");
     assert(batches.length > 0, "there is something to write");
     const content = contentBytes(batches);
+    assert(content <= BATCH_BYTES_MAX, "a write is not larger than recovery accepts");
     const isFull = !this.#hasRoomFor(content) || this.#buggify("log/segment/early");
     if (isFull && this.#offset > SEGMENT_HEADER_BYTES) this.#beginSegment(nowMs);
     const total = this.#encode(batches, content, nowMs);

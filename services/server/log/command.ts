@@ -60,6 +60,7 @@ export function encodeCommand(command: LogCommand, target: Uint8Array): void {
   if (command.type === "release") head[field.before] = command.before;
   if (command.type !== "append") return;
   const { epoch, truncateAfter, reset, hardState, runs } = command.batch;
+  assert(runs.length <= 1, "a command has at most one run");
   const vote = voteOf(command.batch);
   head[field.epoch] = epoch;
   head[field.truncateAfter] = truncateAfter ?? ABSENT;

@@ -23,7 +23,10 @@ export type WorkerReport =
   /** The disk has no room for the file of the next segment, or has room again. */
   | { readonly type: "low-space"; readonly isLow: boolean };
 
-/** Records are up to three times as large as packed entries, and the log accepts batches of at most 16 MiB. */
+/**
+ * The last command of a group may exceed this by 1 MiB. Records are up to three times as large as packed entries, so a
+ * group stays within the 16 MiB that the log accepts.
+ */
 const GROUP_BYTES_MAX = 4 * 1024 * 1024;
 /** The interval at which a full disk is checked again. */
 const RETRY_MS = 500;
