@@ -148,7 +148,8 @@ export class EntryLog {
    */
   lastIndexOfTermAtMost(index: number, term: number): number {
     let candidate = Math.min(index, this.lastIndex);
-    while (candidate > this.#baseIndex && (this.termAt(candidate) as number) > term) candidate--;
+    while (candidate > this.#baseIndex && (this.termAt(candidate) as number) > term)
+      candidate = (this.#runs[this.#positionOf(candidate)] as EntryRun).firstIndex - 1;
     return candidate;
   }
 }

@@ -39,7 +39,7 @@ const types: readonly (Message["type"] | undefined)[] = [
   "timeout-now",
 ];
 /** The head of a frame usually fits into this size. */
-const HEAD_BYTES = 256;
+const INITIAL_CAPACITY_BYTES = 256;
 
 export function encodeFrame(message: Message, sender: FrameSender): Uint8Array {
   return concatBytes(frameParts(message, sender));
@@ -47,7 +47,7 @@ export function encodeFrame(message: Message, sender: FrameSender): Uint8Array {
 
 /** Returns a frame as its head, followed by the message's entries or snapshot chunk, which are not copied. */
 export function frameParts(message: Message, sender: FrameSender, checksum: Checksum = crc32c): Uint8Array[] {
-  const writer = new FixedWidthWriter(HEAD_BYTES);
+  const writer = new FixedWidthWriter(INITIAL_CAPACITY_BYTES);
   writer.u32(MAGIC);
   writer.u8(FRAME_VERSION);
   writer.u8(types.indexOf(message.type));

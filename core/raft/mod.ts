@@ -13,7 +13,7 @@
  *     `nowMs` comes from a monotonic clock. Do not call `step` from within an effect; queue the next event instead.
  *     - `persist`: write to the log. Once that is on disk, step `{type: "durable", epoch, index, term}` with the
  *       numbers of the last `persist` effect that the sync covered. Several effects may share one write and one sync.
- *     - `send`: encode the message (`encodeFrame`) and send it. Messages may be lost, duplicated, reordered or delayed.
+ *     - `send`: encode the message (`frameParts`) and send it. Messages may be lost, duplicated, reordered or delayed.
  *       A promise, such as a vote or an acknowledgement, becomes a `send` effect only once it is durable.
  *     - `apply`: pass each entry of kind "command" to the state machine, in order. Skip the other kinds.
  *     - `restore`: replace the state machine by that snapshot.
