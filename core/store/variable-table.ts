@@ -13,8 +13,9 @@ interface Place {
 
 /** The variables of a region. Their items stay encrypted here. */
 export class VariableTable {
+  readonly #rows = new RowTable<StoredVariable>();
   /** The rows are ordered by namespace and path. */
-  readonly rows = new RowTable<StoredVariable>();
+  readonly rows: Omit<RowTable<StoredVariable>, "set" | "delete"> = this.#rows;
   /** The total size of the variables in each namespace. */
   readonly sizesBytes = new Sums();
   readonly #byKey = new RowsByKey<StoredVariable>();
@@ -34,7 +35,7 @@ export class VariableTable {
   #find(namespace: string, path: string): Place {
     if (this.#latest?.path === path && this.#latest.namespace === namespace) return this.#latest;
     const key = rowKey(namespace, path);
-    return (this.#latest = { namespace, path, key, variable: this.rows.get(key) });
+    return (this.#latest = { namespace, path, key, variable: this.#rows.get(key) });
   }
 
   /** This is much faster than `get` in a large table, because few variables are locked. */
@@ -64,7 +65,7 @@ export class VariableTable {
     const place = this.#find(variable.namespace, variable.path);
     this.#removeFromIndexes(place);
     place.variable = variable;
-    this.rows.set(place.key, variable);
+    this.#rows.set(place.key, variable);
     this.sizesBytes.add(variable.namespace, variableSizeBytes(variable));
     if (variable.encrypted) this.#byKey.add(variable.encrypted.keyId, variable);
     if (variable.lock) this.#locked.set(place.key, variable);
@@ -74,7 +75,7 @@ export class VariableTable {
     const place = this.#find(namespace, path);
     this.#removeFromIndexes(place);
     place.variable = undefined;
-    if (this.rows.delete(place.key)) this.#note({ table: "variables", id: path, namespace, kind: "delete" });
+    if (this.#rows.delete(place.key)) this.#note({ table: "variables", id: path, namespace, kind: "delete" });
   }
 
   #removeFromIndexes({ key, variable: known }: Place): void {

@@ -3,7 +3,7 @@ import { CallerQuota } from "#core/api";
 import { Prng } from "#core/base";
 import { AllocationDetails, type Job, PeriodicConfig, StoredVariable, TaskState } from "#core/model";
 import { empty } from "#core/schema";
-import { rowKey, uuidWordsAt, Watches } from "#core/store";
+import { uuidWordsAt, Watches } from "#core/store";
 import { encodeBinary, indentJson } from "#core/wire";
 import { realTimers } from "#test/clients";
 import { regionBook, sampleJob, sampleNode } from "#test/models";
@@ -390,7 +390,7 @@ describe("a list of 100,000 variables", () => {
     };
     for (let number = 100_000; number < 200_000; number++) {
       const path = `app/${number}`;
-      store.variables.rows.set(rowKey("default", path), new Proxy({ ...blank, path }, counting));
+      store.variables.putSilently(new Proxy({ ...blank, path }, counting));
     }
   });
 
