@@ -39,7 +39,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/pipeline/broker.js",
     from: "holder !== undefined && holder !== evaluation.id",
     to: "false",
-    witness: { region: 69 },
+    witness: { region: 76 },
   },
   {
     name: "repeatsFinishedWork",
