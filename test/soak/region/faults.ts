@@ -2,7 +2,7 @@ import type { Fault, Trial } from "../fault.ts";
 import { isolate, partitionRandom } from "./partitions.ts";
 import { killLeader, killRandom, killTwoOfFive, pause, pauseRandom, restartInTurn } from "./process-faults.ts";
 import { restoredSnapshots } from "./restores.ts";
-import { damageLastCopy, fillDisk, flipBit, makeDiskReadOnly, tearTail } from "./storage-faults.ts";
+import { damageLastCopy, fillDisk, flipBit, freezeDisk, makeDiskReadOnly, tearTail } from "./storage-faults.ts";
 import { checkEqualStates } from "./stored-state.ts";
 import { checkAlive, type Disturbance, type Layout, Testbed } from "./testbed.ts";
 import { Witness } from "./witness.ts";
@@ -42,7 +42,7 @@ export const regionFaults: readonly Fault[] = [
   long("region-disks", "disks are full, read-only or damaged", {
     rounds: 3,
     hasDisks: true,
-    steps: [damageLastCopy, tearTail, makeDiskReadOnly, flipBit, flipBit, flipBit, flipBit, fillDisk],
+    steps: [damageLastCopy, tearTail, makeDiskReadOnly, freezeDisk, flipBit, flipBit, flipBit, flipBit, fillDisk],
   }),
   long("region-five", "two of five servers are killed", { rounds: 4, servers: 5, steps: [killTwoOfFive] }),
   long("region-restarts", "all servers restart in turn", { rounds: 3, steps: [restartInTurn] }),

@@ -37,6 +37,12 @@ export class LoopDisk {
     rmSync(this.#ballast);
   }
 
+  /** Runs `work` while all writes to the disk hang, as they do while it is frozen for a backup. */
+  async whileFrozen(work: () => Promise<unknown>): Promise<void> {
+    await runProgram(["fsfreeze", "--freeze", this.#path]);
+    await work().finally(() => runProgram(["fsfreeze", "--unfreeze", this.#path]));
+  }
+
   /** Aborts the journal, as the kernel does after an error of the device. */
   makeReadOnly(): Promise<void> {
     return runProgram(["mount", "-o", "remount,abort", this.#path]);

@@ -32,6 +32,17 @@ export async function fillDisk(testbed: Testbed, round: number): Promise<void> {
   await testbed.recovered();
 }
 
+/** Makes the disk of the leader hang. The other servers must take over and accept writes in the meantime. */
+export async function freezeDisk(testbed: Testbed): Promise<void> {
+  const server = await testbed.region.leader();
+  testbed.note("hanging disks of leaders", server);
+  await new LoopDisk(server.dataDir).whileFrozen(() => {
+    testbed.load.burst();
+    return testbed.load.write(testbed.except(server));
+  });
+  await testbed.recovered();
+}
+
 /**
  * Makes the disk of one server read-only. The server must stop, say why, and refuse to start until the disk works
  * again.
