@@ -32,7 +32,7 @@ export { decodePath, type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
-export { refusingTinyPieces, TOO_MANY_PIECES } from "./tiny-pieces.ts";
+export { refusingFloods, TOO_MANY_PIECES } from "./floods.ts";
 export { httpTimeouts } from "./http-timeouts.ts";
 export { Pipelining } from "./pipelining.ts";
 export type { MetricsAnswer } from "./metrics.ts";

@@ -7,13 +7,13 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { forwardedHeaders, httpTimeouts, Pipelining, refusingTinyPieces, upgradingOnlyWebSockets } from "#core/api";
+import { forwardedHeaders, httpTimeouts, Pipelining, refusingFloods, upgradingOnlyWebSockets } from "#core/api";
 
 export function createProxyServer(answer: (request: IncomingMessage, response: ServerResponse) => void): Server {
   const pipelining = new Pipelining();
   return createServer(
     {
-      IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
+      IncomingMessage: refusingFloods(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       ...httpTimeouts,
     },
     (request, response) => pipelining.inTurn(request.socket, response, () => answer(request, response)),

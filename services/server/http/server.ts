@@ -19,7 +19,7 @@ import {
   Pipelining,
   preflightHeaders,
   refuseCaller,
-  refusingTinyPieces,
+  refusingFloods,
   type Route,
   routeOf,
   upgradingOnlyWebSockets,
@@ -128,7 +128,7 @@ export class HttpServer {
 
   #build(): Server {
     const server = createServer({
-      IncomingMessage: refusingTinyPieces(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
+      IncomingMessage: refusingFloods(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       ...httpTimeouts,
     });
     // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.

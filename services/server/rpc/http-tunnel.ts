@@ -12,6 +12,8 @@ const TUNNELS_MAX = 8_192;
  * tunnels are reserved for DNS and commands.
  */
 const WAITING_TUNNELS_MAX = 7_168;
+/** A real socket delivers at most this much at once. */
+const PIECE_BYTES = 64 * 1024;
 const WAITS_FOR_SERVICES = /^GET \/v1\/service\S*[?&]index=[1-9]/;
 
 /** Passes HTTP connections that arrive inside RPC streams to an HTTP server, which treats them like sockets. */
@@ -33,6 +35,7 @@ export class HttpTunnel {
     // The HTTP server needs the address of the caller, because it limits what each address may use.
     const { remoteAddress } = stream;
     const socket = Object.assign(Duplex.from({ readable: stream, writable: outgoing }), { remoteAddress });
+    readInPieces(socket);
     stream.on("cancelled", () => socket.destroy());
     socket.on("error", () => undefined);
     socket.once("close", () => {
@@ -45,4 +48,14 @@ export class HttpTunnel {
       if (WAITS_FOR_SERVICES.test(start.toString("latin1"))) socket.destroy();
     });
   }
+}
+
+/** Divides large messages, because the HTTP parser cannot be stopped within the body chunks of one piece. */
+function readInPieces(socket: Duplex): void {
+  const push = socket.push.bind(socket);
+  socket.push = (message: Buffer | null): boolean => {
+    let rest = message;
+    for (; rest && rest.length > PIECE_BYTES; rest = rest.subarray(PIECE_BYTES)) push(rest.subarray(0, PIECE_BYTES));
+    return push(rest);
+  };
 }
