@@ -142,7 +142,7 @@ function current(consensus: Consensus, timers: Timers, limitMs: number): Promise
   return new Promise((resolve) => {
     const message = "the server is starting: it is still reading its log, or has found no leader yet";
     const late = err("unavailable", message, {
-      hint: "try again in a few seconds; the agent's log says what it waits for",
+      hint: "try again in a few seconds; if this lasts, start a majority of the servers that `drover operator api /v1/status/peers` lists, and read the agent's log",
     });
     const timeout = timers.after(limitMs, () => resolve(late));
     void consensus.current().then(() => {

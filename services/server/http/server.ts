@@ -330,7 +330,8 @@ export class HttpServer {
 
   /** Delays a request that reads the state until the server has applied its log after a start. */
   async #awaitCurrent({ endpoint, options }: ApiRequest, readsTokens: boolean): Promise<Result<void>> {
-    const isLocal = endpoints[endpoint].kind === "local" || isDiagnosis(endpoint);
+    // The members come from the log and not from the state, and operators need them most when there is no leader.
+    const isLocal = endpoints[endpoint].kind === "local" || isDiagnosis(endpoint) || endpoint === "raft.configuration";
     if (this.#isCurrent || (isLocal && !readsTokens)) return ok(undefined);
     const current = await this.#ports.state.current(options.minIndex > 0 ? options.waitMs : STARTING_MS);
     this.#isCurrent ||= current.ok;

@@ -159,6 +159,8 @@ test("a leader leaves the quorum and comes back, and force-leave removes a dead 
   await untilRunningServersVote();
   await server.kill();
   const { address } = await region.leader();
+  const mistaken = await drover(["server", "force-leave", server.name], region.folder, address);
+  expect(mistaken.out).toContain("knows no member");
   await drover(["server", "force-leave", "-prune", `${server.name}.global`], region.folder, address);
   await untilRunningServersVote();
 });
@@ -166,6 +168,10 @@ test("a leader leaves the quorum and comes back, and force-leave removes a dead 
 test("the last survivor continues with peers.json, and keeps a lost server out", async () => {
   const [survivor, lost] = region.running as [RegionServer, RegionServer];
   await Promise.all([survivor.kill(), lost.kill()]);
+  await survivor.start();
+  const listed = await drover(["operator", "raft", "list-peers", "-stale"], region.folder, survivor.address);
+  expect(listed.out).toContain(lost.rpcAddress);
+  await survivor.kill();
   const peers = [{ id: survivor.id, address: survivor.rpcAddress }];
   writeFileSync(join(survivor.dataDir, "server/raft/peers.json"), JSON.stringify(peers));
   await survivor.start();
