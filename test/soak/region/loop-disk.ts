@@ -40,7 +40,11 @@ export class LoopDisk {
   /** Runs `work` while all writes to the disk hang, as they do while it is frozen for a backup. */
   async whileFrozen(work: () => Promise<unknown>): Promise<void> {
     await runProgram(["fsfreeze", "--freeze", this.#path]);
-    await work().finally(() => runProgram(["fsfreeze", "--unfreeze", this.#path]));
+    try {
+      await work();
+    } finally {
+      await runProgram(["fsfreeze", "--unfreeze", this.#path]);
+    }
   }
 
   /** Aborts the journal, as the kernel does after an error of the device. */
