@@ -147,7 +147,7 @@ function deploymentStatusAt(
  * Decodes the details that a node reported. A node may send anything, so details that cannot be read are left out of
  * the response.
  */
-function detailsOf(bytes: Uint8Array): AllocationDetails | undefined {
+export function detailsOf(bytes: Uint8Array): AllocationDetails | undefined {
   const details = decodeBinary(AllocationDetails, bytes);
   return details.ok ? details.value : undefined;
 }

@@ -13,3 +13,4 @@ export { judge } from "./rbac-judge.ts";
 export { NativeRegion, sampleSidecar } from "./native-region.ts";
 export { deviceRequest, nodeWithDevices, sampleGpus } from "./devices.ts";
 export { disconnect, FragileRegion, onFirst, steps } from "./fragile-region.ts";
+export { taskReport } from "./task-reports.ts";

@@ -10,6 +10,7 @@ import { nodeEvaluations } from "#server/leader";
 import { evaluationsAfter } from "#server/nodes";
 import { soundPlan } from "./plan-checker.ts";
 import { sampleNode } from "./samples.ts";
+import { taskReport } from "./task-reports.ts";
 
 const START_MS = 1_700_000_000_000;
 const SECOND_MS = 1000;
@@ -63,6 +64,10 @@ export class RolloutWorld {
     return this.#machine.store;
   }
 
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
   get seconds(): number {
     return (this.#nowMs - START_MS) / SECOND_MS;
   }
@@ -98,6 +103,15 @@ export class RolloutWorld {
     const payload = { ...options, job, submission: null, evaluation: this.#evaluation(job), trackedVersions: 6 };
     this.apply({ name: "jobRegister", payload });
     this.#settle();
+  }
+
+  /** Reports that the task of an allocation waits for its restart, or has just been restarted. */
+  reportRestart(slot: number, state: "pending" | "running"): this {
+    const nodes = [taskReport(this.store, slot, { main: { state, restarts: 1, startedAtMs: this.#nowMs } })];
+    const evaluations = evaluationsAfter(this.store, nodes, { clock: this.#clock, random: this.random });
+    this.apply({ name: "nodeReports", payload: { nodes, evaluations } });
+    this.#settle();
+    return this;
   }
 
   loseNode(number: number): void {
