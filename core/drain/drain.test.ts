@@ -19,6 +19,8 @@ class DrainRegion extends ManualLeader {
   readonly #sinceMs = new Map<string, number>();
   readonly #verdicts = new Map<string, boolean>();
   readonly #numbers: readonly number[];
+  /** The states of the main tasks, by the slots of their allocations. */
+  readonly tasks = new Map<number, TaskState>();
   isHealthy = true;
 
   private constructor(nodes: number) {
@@ -91,7 +93,8 @@ class DrainRegion extends ManualLeader {
       const healthy = this.#verdicts.get(allocId) ?? null;
       const deploymentStatus = { healthy, timestampMs: 0, canary: false, modifyIndex: 0 };
       const clientStatus = isWanted ? "running" : "complete";
-      const known = { id: allocId, clientDescription: "", taskStates: null, networkStatus: null };
+      const main = this.tasks.get(slot);
+      const known = { id: allocId, clientDescription: "", taskStates: main ? { main } : null, networkStatus: null };
       void this.nodes.report(id, "s", [packReport({ ...known, clientStatus, deploymentStatus })]);
     }
     await this.clock.pass(60);
@@ -270,5 +273,29 @@ describe("a drain", () => {
     const drainSpec = { deadlineNs: 9e18, ignoreSystemJobs: false };
     const asked = { nodeId: "", drainSpec, markEligible: false, meta: null };
     expect(await region.nodeChanges.drain(id, asked, "token:test")).toMatchObject({ ok: false });
+  });
+});
+
+describe("a drain of a service whose tasks restart", () => {
+  const crashed = empty(TaskState, { state: "pending", restarts: 1 });
+
+  test("keeps the only working instance until the other one is back", async () => {
+    const region = await crowded(2, 1);
+    await region.drain(3600);
+    await region.pass(3);
+    region.tasks.set(2, crashed);
+    expect((await region.pass(20)).on("web")).toEqual([1, 1]);
+    region.tasks.set(2, { ...crashed, state: "running" });
+    expect((await region.pass(3)).on("web")).toEqual([0, 2]);
+  });
+
+  test("moves the instances that are down first, at the usual pace", async () => {
+    const region = await crowded(3, 1);
+    region.tasks.set(1, crashed).set(2, crashed);
+    await region.pass(1);
+    await region.drain(3600);
+    await region.pass(3);
+    expect([0, 1, 2].map((slot) => region.store.allocations.isLiveAt(slot))).toEqual([true, false, true]);
+    expect((await region.pass(30)).on("web")).toEqual([0, 3]);
   });
 });

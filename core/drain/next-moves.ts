@@ -1,5 +1,5 @@
 import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import { isDiskMoving, type JobCounts, type Store, isMigrating, isStillFailing } from "#core/store";
+import { isDiskMoving, type JobCounts, type Store, isMigrating, isStillFailing, worksFromMs } from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -52,8 +52,13 @@ function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
 
 /** The facts about a group's live allocations that a drain needs. */
 interface GroupState {
+  readonly migrate: TaskGroup["migrate"];
   /** The number of working allocations that are not migrating yet. */
   working: number;
+  /** The number of allocations that were healthy but do not work now, and are not migrating yet. */
+  down: number;
+  /** The allocations on draining nodes that were healthy but do not work now. */
+  readonly movableDown: number[];
   /** The working allocations on draining nodes. */
   readonly movable: number[];
   /** The unhealthy allocations on draining nodes. Nothing is lost if they leave at once. */
@@ -68,40 +73,42 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
   const job = store.job(namespace, jobId);
   if (job?.type !== "service" || job.stop) return [];
   const groups = new Map<string, GroupState>();
-  for (const group of job.taskGroups ?? []) groups.set(group.name, { working: 0, movable: [], broken: [] });
-  const deadlines = new Map((job.taskGroups ?? []).map((group) => [group.name, deadlineMsOf(group)]));
+  for (const group of job.taskGroups ?? [])
+    groups.set(group.name, { migrate: group.migrate, working: 0, down: 0, movableDown: [], movable: [], broken: [] });
   for (const slot of store.allocations.ofJob(namespace, jobId)) {
     const name = store.allocations.groupAt(slot);
     const state = groups.get(name);
-    if (state && store.allocations.isLiveAt(slot)) count(store, slot, state, nowMs - (deadlines.get(name) ?? 0));
+    if (state && store.allocations.isLiveAt(slot)) count(store, slot, state, nowMs);
   }
   return (job.taskGroups ?? []).flatMap((group) => {
-    const { working, movable, broken } = groups.get(group.name) as GroupState;
+    const { working, down, movableDown, movable, broken } = groups.get(group.name) as GroupState;
     const room = working - (group.count - Math.max(1, group.migrate?.maxParallel ?? 1));
-    return [...broken, ...movable.slice(0, Math.max(0, room))];
+    // Those that are down go first, but not all at once, because their other tasks may still serve requests.
+    const first = movableDown.slice(0, Math.max(0, room + down));
+    return [...broken, ...first, ...movable.slice(0, Math.max(0, room))];
   });
 }
 
 /**
- * Adds an allocation to the state of its group. A running allocation that was placed before `undecidedSinceMs` counts
- * as working even without a health report.
+ * Adds an allocation to the state of its group. A running allocation that is older than `healthy_deadline` counts
+ * as healthy even without a health report.
  */
-function count(store: Store, slot: number, state: GroupState, undecidedSinceMs: number): void {
+function count(store: Store, slot: number, state: GroupState, nowMs: number): void {
   const { allocations, nodes } = store;
   const { columns } = allocations;
   const isDraining = nodes.draining.has(columns.node.get(slot));
   if (isDraining && isMigrating(store, slot)) return;
   const health = allocations.healthAt(slot);
+  const undecidedSinceMs = nowMs - (state.migrate?.healthyDeadlineNs ?? 0) / 1e6;
   // Nodes report no health for allocations that began under an earlier version of Drover, or whose health is set by
   // hand.
   const isTrusted = allocations.clientAt(slot) === "running" && columns.createTimeMs.get(slot) <= undecidedSinceMs;
-  const isWorking = health === "healthy" || (health === "undecided" && isTrusted);
+  const wasHealthy = health === "healthy" || (health === "undecided" && isTrusted);
+  const isWorking = wasHealthy && worksFromMs(store, slot, state.migrate?.minHealthyTimeNs) <= nowMs;
   if (isWorking) state.working++;
+  else if (wasHealthy) state.down++;
   if (!isDraining) return;
   if (isWorking) state.movable.push(slot);
+  else if (wasHealthy) state.movableDown.push(slot);
   else if (health === "unhealthy") state.broken.push(slot);
-}
-
-function deadlineMsOf({ migrate }: TaskGroup): number {
-  return (migrate?.healthyDeadlineNs ?? 0) / 1e6;
 }
