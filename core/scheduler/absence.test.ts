@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import type { DisconnectStrategy, Job, TaskGroup } from "#core/model";
-import { disconnect, FragileRegion, onFirst, steps } from "#test/models";
+import { disconnect, FragileRegion, onFirst, steps, taskReport } from "#test/models";
 
 const SECOND_NS = 1_000_000_000;
 
@@ -268,4 +268,18 @@ describe("after any sequence of disconnections, every job has exactly as many in
     const running = region.real().reduce((sum, each) => sum + each, 0);
     expect({ running, statuses: region.statuses() }).toMatchObject({ running: count });
   });
+});
+
+test.each(strategies)("an allocation that is down loses to one that works, even with %s", async (reconcile) => {
+  for (const down of [0, 1]) {
+    const region = await onFirst({}, waiting({ reconcile }));
+    await region.pass(10);
+    region.cut(1);
+    await region.pass(60);
+    const nodes = [taskReport(region.store, down, { main: { state: "pending", restarts: 1 } })];
+    await region.propose({ name: "nodeReports", payload: { nodes, evaluations: [] } });
+    region.join(1);
+    await region.pass(6);
+    expect(region.real()).toEqual(down === 0 ? [0, 1] : [1, 0]);
+  }
 });

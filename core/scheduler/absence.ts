@@ -1,5 +1,5 @@
 import { hasEnded, hasFinishedWork, isBatchJob, isSilent, type TaskGroup } from "#core/model";
-import { absenceEndMs, absenceRules, isMigrating, readAllocation, type Store } from "#core/store";
+import { absenceEndMs, absenceRules, isMigrating, readAllocation, type Store, worksFromMs } from "#core/store";
 
 /**
  * Says where an allocation is. It is `absent` while its node cannot be reached and its `disconnect` block still waits
@@ -101,6 +101,10 @@ function isPreferred(store: Store, original: number, replacement: number, option
   if (isFinishing(store, original)) return true;
   if (allocations.clientAt(replacement) === "failed" || whereaboutsOf(store, replacement, nowMs) !== "here")
     return true;
+  const isDown = (slot: number): boolean => worksFromMs(store, slot) === Infinity;
+  // A replacement that is still starting has shown neither that it works nor that it is broken.
+  if (allocations.clientAt(replacement) === "running" && isDown(original) !== isDown(replacement))
+    return isDown(replacement);
   switch (group.disconnect?.reconcile) {
     case "keep_original":
       return true;
