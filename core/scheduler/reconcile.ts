@@ -1,5 +1,5 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import type { Store } from "#core/store";
+import { type Store, worksFromMs } from "#core/store";
 import { isFinishing, type Reunion, reunite, whereaboutsOf } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
 import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
@@ -89,7 +89,7 @@ export function reconcileGroup(
   };
   const pace = rollout ? paceOf(store, job, group, rollout, now) : unlimited;
   const filled = fillNames(store, { names, previous, isStep, pace });
-  const destructive = worstFirst(store, sorted.destructive).slice(0, filled.replaceable);
+  const destructive = worstFirst(store, sorted.destructive, moment.nowMs).slice(0, filled.replaceable);
   const canaries = rollout ? planCanaries(store, kept, { group, rollout, pace, departures }) : noCanaries;
   const waiting = sorted.destructive.length - destructive.length + canaries.staying.length;
   const remaining = without([...staying, ...canaries.staying], destructive);
@@ -236,10 +236,17 @@ function isStored(store: Store, { namespace, id, version, createIndex }: Job): b
 }
 
 /** Sorts allocations from broken to healthy, which is the order in which a rollout replaces them. */
-export function worstFirst({ allocations }: Store, slots: readonly number[]): number[] {
-  const ranks = { unhealthy: 1, undecided: 2, healthy: 3 };
-  const rank = (slot: number): number => (allocations.isLiveAt(slot) ? ranks[allocations.healthAt(slot)] : 0);
-  return slots.toSorted((left, right) => rank(left) - rank(right));
+export function worstFirst(store: Store, slots: readonly number[], nowMs: number): number[] {
+  const { allocations } = store;
+  const ranks = { ended: 0, down: 1, unhealthy: 2, restarted: 3, undecided: 4, healthy: 5 };
+  const rankOf = (slot: number): number => {
+    if (!allocations.isLiveAt(slot)) return ranks.ended;
+    const fromMs = worksFromMs(store, slot, allocations.versionAt(slot).group.update?.minHealthyTimeNs);
+    if (fromMs === Infinity) return ranks.down;
+    return Math.min(ranks[allocations.healthAt(slot)], fromMs > nowMs ? ranks.restarted : ranks.healthy);
+  };
+  const ranked = slots.map((slot) => ({ slot, rank: rankOf(slot) }));
+  return ranked.sort((left, right) => left.rank - right.rank).map(({ slot }) => slot);
 }
 
 /**

@@ -57,7 +57,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const isStranded = here.length > 0 && misplaced.size === here.length && vacant.length + interrupted.length === 0;
   // An ineligible node gets no new allocation, so it keeps the old one until it is eligible again.
   const outdated = changed.filter((slot) => (misplaced.has(slot) ? isStranded : candidates.has(nodeOf(slot))));
-  const due = [...interrupted, ...worstFirst(store, outdated)];
+  const due = [...interrupted, ...worstFirst(store, outdated, moment.nowMs)];
   yield;
   const pace = systemPaceOf(input, { current, away, inPlace, due });
   yield;
