@@ -1,4 +1,5 @@
 import {
+  type AllocationReport,
   type Deployment,
   deploymentStateOf,
   type Evaluation,
@@ -9,7 +10,7 @@ import {
   newEvaluation,
   type NodeReport,
 } from "#core/model";
-import type { Store } from "#core/store";
+import { type Store, worksFromMs } from "#core/store";
 
 /** Creates the evaluation that continues the rollout of a job. */
 export function deploymentEvaluation(job: Job, deploymentId: string, origin: EvaluationOrigin): Evaluation {
@@ -17,8 +18,9 @@ export function deploymentEvaluation(job: Job, deploymentId: string, origin: Eva
 }
 
 /**
- * Creates evaluations for jobs whose rollout can continue because an allocation became healthy, or that must replace an
- * unhealthy one. They are written in the same log entry as the nodes' reports, so that a crash cannot separate the two.
+ * Creates evaluations for jobs whose rollout can continue because an allocation became healthy or runs again, or that
+ * must replace an unhealthy one. They are written in the same log entry as the nodes' reports, so that a crash cannot
+ * separate the two.
  */
 export function continuingEvaluations(
   store: Store,
@@ -27,9 +29,8 @@ export function continuingEvaluations(
 ): Evaluation[] {
   const rollouts = new Map<Deployment, Job>();
   for (const { reports } of nodes) {
-    for (const { id, isHealthy, clientStatus } of reports ?? []) {
-      const isNews = isHealthy !== null && clientStatus !== "failed";
-      const deployment = isNews ? continuedBy(store, id, isHealthy) : undefined;
+    for (const report of reports ?? []) {
+      const deployment = continuedBy(store, report);
       const job = deployment && store.job(deployment.namespace, deployment.jobId);
       if (job) rollouts.set(deployment, job);
     }
@@ -37,14 +38,27 @@ export function continuingEvaluations(
   return [...rollouts].map(([deployment, job]) => deploymentEvaluation(job, deployment.id, newOrigin()));
 }
 
-/** Returns the deployment that needs an evaluation because the health of this allocation has changed, if any. */
-function continuedBy({ allocations, deployments }: Store, allocId: string, isHealthy: boolean): Deployment | undefined {
-  const slot = allocations.slotOf(allocId);
-  if (slot === undefined || allocations.healthAt(slot) === (isHealthy ? "healthy" : "unhealthy")) return undefined;
+/** Returns the deployment that needs an evaluation because of this report, if any. */
+function continuedBy(store: Store, report: AllocationReport): Deployment | undefined {
+  const { allocations, deployments, activeDeployments } = store;
+  const { isHealthy, clientStatus, details } = report;
+  if (activeDeployments.size === 0 || clientStatus === "failed") return undefined;
+  const slot = allocations.slotOf(report.id);
+  if (slot === undefined) return undefined;
   const id = allocations.deployments.at(allocations.columns.deployment.get(slot));
   const deployment = id === "" ? undefined : deployments.get(id);
   if (!deployment || !isDeploymentActive(deployment)) return undefined;
-  return !isHealthy || getsMore(allocations, deployment, allocations.groupAt(slot)) ? deployment : undefined;
+  const health = allocations.healthAt(slot);
+  if (isHealthy === false) return health === "unhealthy" ? undefined : deployment;
+  if (!getsMore(allocations, deployment, allocations.groupAt(slot))) return undefined;
+  const isProgress = health === "healthy" ? runsAgain(store, slot, details) : isHealthy;
+  return isProgress ? deployment : undefined;
+}
+
+/** Whether a report says that the tasks of an allocation are back. The report of their exit may not be stored yet. */
+function runsAgain(store: Store, slot: number, details: Uint8Array): boolean {
+  const fromMs = worksFromMs(store, slot, 0, details);
+  return fromMs !== Infinity && fromMs !== worksFromMs(store, slot);
 }
 
 /** Whether a group gets more new allocations as soon as some of the existing ones are healthy. */

@@ -6,3 +6,4 @@
 export { continuingEvaluations, deploymentEvaluation } from "./continuing.ts";
 export { failing, nextStep } from "./next-step.ts";
 export { DeploymentWatcher, GRACE_MS } from "./watcher.ts";
+export { checkPromotion } from "./promotion.ts";

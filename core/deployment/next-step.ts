@@ -10,7 +10,7 @@ import {
   type ProgressiveState,
   progressiveStatesOf,
 } from "#core/model";
-import { hasSameSpec, isBroken, nextAttemptAt, type Store } from "#core/store";
+import { hasSameSpec, isBroken, nextAttemptAt, relapsesOf, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
 export type Step =
@@ -23,11 +23,17 @@ export type Step =
   | { readonly kind: "fail"; readonly reason: string };
 
 /**
- * The progress of one group. The progress deadline applies only to `needs progress`. A promotion may take as long as
+ * The progress of one group. The progress deadline applies to `needs progress`. A promotion may take as long as
  * the operator likes, and `awaits stops` ends when the next evaluation stops the old allocations that promoted canaries
  * have replaced. A group that `moves traffic` has deadlines of its own.
  */
 type Progress = "needs progress" | "awaits promotion" | "moves traffic" | "awaits stops" | "complete";
+
+interface GroupProgress {
+  readonly name: string;
+  readonly state: DeploymentState;
+  readonly progress: Progress;
+}
 
 const WAIT: Step = { kind: "wait", untilMs: undefined };
 
@@ -39,20 +45,48 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
     return splits.every(({ phase }) => phase === "ended") ? { kind: "fail", reason: failure } : WAIT;
   if (deployment.status !== "running" || isReserved(deployment)) return WAIT;
   const groups = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => ({
+    name,
     state,
     progress: progressOf(store, deployment, name, state),
   }));
   if (hasHopelessGroup(store, deployment)) return endingFor(splits, "unhealthy allocations");
-  if (groups.every(({ progress }) => progress === "complete")) return { kind: "succeed" };
-  const canaries = groups.filter(({ state }) => isCanarying(state) && !state.progressive);
-  const isReady = canaries.every(({ state, progress }) => state.autoPromote && progress === "awaits promotion");
-  if (canaries.length > 0 && isReady && splits.every(hasPassedSteps)) return { kind: "promote" };
   const deadlines = groups
     .filter(({ state, progress }) => progress === "needs progress" && state.requireProgressByMs > 0)
     .map(({ state }) => state.requireProgressByMs);
-  if (deadlines.length === 0) return WAIT;
-  const untilMs = Math.max(deadlinesFromMs, Math.min(...deadlines));
-  return untilMs <= nowMs ? endingFor(splits, "progress deadline") : { kind: "wait", untilMs };
+  const due = dueStep(groups, splits);
+  const readyMs = due ? recoveryMs(store, deployment, due.groups, nowMs) : Infinity;
+  if (due && readyMs <= nowMs) return { kind: due.kind };
+  // The latest deadline applies, because a group that has waited for the others may be long past its own.
+  const latestMs = Math.max(...groups.map(({ state }) => state.requireProgressByMs));
+  if (due && latestMs > 0) deadlines.push(latestMs);
+  const deadlineMs = Math.max(deadlinesFromMs, Math.min(...deadlines));
+  if (deadlineMs <= nowMs) return endingFor(splits, "progress deadline");
+  const untilMs = Math.min(deadlineMs, readyMs);
+  return untilMs === Infinity ? WAIT : { kind: "wait", untilMs };
+}
+
+/** Returns the step for which enough allocations have become healthy, and the groups that must still work for it. */
+function dueStep(
+  groups: readonly GroupProgress[],
+  splits: readonly ProgressiveState[],
+): { readonly kind: "succeed" | "promote"; readonly groups: readonly GroupProgress[] } | undefined {
+  // The canaries of a progressive deployment are judged by their callers.
+  if (groups.every(({ progress }) => progress === "complete"))
+    return { kind: "succeed", groups: groups.filter(({ state }) => !isCanarying(state)) };
+  const canaries = groups.filter(({ state }) => isCanarying(state) && !state.progressive);
+  const isReady = canaries.every(({ state, progress }) => state.autoPromote && progress === "awaits promotion");
+  return canaries.length > 0 && isReady && splits.every(hasPassedSteps)
+    ? { kind: "promote", groups: canaries }
+    : undefined;
+}
+
+/** Returns the time from which all new allocations of these groups work. It is infinite while one is down. */
+function recoveryMs(store: Store, deployment: Deployment, groups: readonly GroupProgress[], nowMs: number): number {
+  const names = new Set(groups.map(({ name }) => name));
+  let latestMs = 0;
+  for (const [slot, fromMs] of relapsesOf(store, deployment, nowMs))
+    if (names.has(store.allocations.groupAt(slot))) latestMs = Math.max(latestMs, fromMs);
+  return latestMs;
 }
 
 function endingFor(splits: readonly ProgressiveState[], reason: string): Step {

@@ -15,7 +15,7 @@ import {
   trafficDescription,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { isBaselineAt, type Store } from "#core/store";
+import { isBaselineAt, relapsesOf, type Store } from "#core/store";
 import { type Baseline, baselineOf, firstTrial } from "./baseline.ts";
 
 /** The rollout of the job version that is being scheduled. */
@@ -30,6 +30,8 @@ export interface Rollout {
   readonly canaries: ReadonlySet<number>;
   /** The slots of all baseline allocations, including those of earlier deployments. */
   readonly baselines: ReadonlySet<number>;
+  /** The slots of the new allocations that were healthy but do not work now, and the times from which they will. */
+  readonly relapses: ReadonlyMap<number, number>;
   /**
    * Whether this version is an automatic revert. A revert needs no canaries, because it restores a stable version and
    * there might be nobody to promote them.
@@ -38,7 +40,7 @@ export interface Rollout {
 }
 
 /** Finds the deployment of a version, and the canaries among the allocations of the job. */
-export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rollout {
+export function rolloutOf(store: Store, job: Job, slots: readonly number[], nowMs: number): Rollout {
   const { allocations } = store;
   const latest = store.latestDeployment(job.namespace, job.id);
   const reserved = store.rollouts.reservedFor(job);
@@ -53,6 +55,7 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
   return {
     baselines: new Set(hasBaselines ? slots.filter((slot) => isBaselineAt(store, slot)) : []),
     deployment,
+    relapses: deployment && isDeploymentActive(deployment) ? relapsesOf(store, deployment, nowMs) : new Map(),
     reservedId: reserved?.id,
     beginsRevert: latest !== undefined && hasReverted(latest) && followsDirectly(store, job, latest),
     number: deployment && allocations.deployments.find(deployment.id),
@@ -136,14 +139,17 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
   return { ...unlimited, replaceable: Math.max(0, maxParallel - undecided(store, rollout, now.here) - now.joining) };
 }
 
-/** The number of new allocations that are not healthy yet. It is infinite if one is unhealthy, which halts the rollout. */
-export function undecided({ allocations }: Store, { number }: Rollout, here: readonly number[]): number {
+/**
+ * The number of new allocations that are not healthy yet or do not work now. It is infinite if one is unhealthy, which
+ * halts the rollout.
+ */
+export function undecided({ allocations }: Store, { number, relapses }: Rollout, here: readonly number[]): number {
   let count = 0;
   for (const slot of here) {
     if (allocations.columns.deployment.get(slot) !== number) continue;
     const health = allocations.healthAt(slot);
     if (health === "unhealthy") return Infinity;
-    if (health === "undecided") count++;
+    if (health === "undecided" || relapses.has(slot)) count++;
   }
   return count;
 }

@@ -135,11 +135,13 @@ function followUpsOf(
   { store, nowMs, random }: SchedulerInput,
   slots: readonly number[],
   plans: readonly (GroupPlan | SystemGroupPlan)[],
+  rollout?: Rollout,
 ): FollowUps {
   const origin = { evaluation, nowMs, newId: () => uuidFrom(random) };
   const delayed = plans.flatMap((plan) => plan.delayed);
   const { evaluations, postponed } = planFollowUps(store, slots, delayed, origin);
-  const nextStepMs = Math.min(...plans.flatMap((plan) => ("pace" in plan ? (plan.pace.nextStepMs ?? []) : [])));
+  const staggerEnds = plans.flatMap((plan) => ("pace" in plan ? (plan.pace.nextStepMs ?? []) : []));
+  const nextStepMs = Math.min(...staggerEnds, ...(rollout?.relapses.values() ?? []));
   return { evaluations: [...evaluations, ...staggerFollowUps(store, nextStepMs, origin)], postponed };
 }
 
@@ -212,7 +214,7 @@ class Scheduling {
     this.#quota = QuotaBudget.of(input.store, job, input.inFlight);
     this.#search = new TextSearch(input.store.nodes.size);
     this.#residence = new Residence(input.store, job, this.#search);
-    this.#rollout = isRolledOut(job) ? rolloutOf(input.store, job, slots) : undefined;
+    this.#rollout = isRolledOut(job) ? rolloutOf(input.store, job, slots, input.nowMs) : undefined;
     for (const group of job.taskGroups ?? []) this.#slotsOfGroup.set(group.name, []);
     for (const slot of slots) {
       const name = input.store.allocations.groupAt(slot);
@@ -240,7 +242,7 @@ class Scheduling {
     yield;
     const quotaShortage = this.#quota?.reportRefusals(this.#failures, this.#queued);
     const deployment = this.#newDeployment(plans, targets);
-    const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, plans);
+    const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, plans, this.#rollout);
     const updates = plans.map((plan): [string, DesiredUpdates] => [
       plan.group.name,
       desiredUpdates(plan, this.#preemptions?.countFor(plan.group.name) ?? 0),

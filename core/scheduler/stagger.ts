@@ -28,7 +28,7 @@ function staggerMs({ staggerNs, progressDeadlineNs, healthyDeadlineNs }: UpdateS
 }
 
 /**
- * Plans the evaluation that continues the rollout of a system job at `waitUntilMs`, which is infinite if no step waits.
+ * Plans the evaluation that continues the rollout of a job at `waitUntilMs`, which is infinite if no step waits.
  * Pending rollout evaluations with another due time are canceled, because they would keep a stopped job from reaching
  * the status `dead`.
  */
@@ -38,7 +38,7 @@ export function staggerFollowUps(
   { evaluation, nowMs, newId }: FollowUpOrigin,
 ): Evaluation[] {
   const { id, type, namespace, jobId, jobModifyIndex } = evaluation;
-  if (type !== "system") return [];
+  if (type !== "system" && type !== "service") return [];
   const hasOthers = (store.allocations.countsOf(namespace, jobId)?.openEvaluations ?? 0) > 1;
   const waiting = (hasOthers ? store.openEvaluationsOf(namespace, jobId) : []).filter(
     (each) => each.triggeredBy === "rolling-update" && each.status === "pending" && each.id !== id,

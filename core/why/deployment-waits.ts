@@ -11,7 +11,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken } from "#core/store";
+import { isBroken, relapsesOf } from "#core/store";
 import { allocationsText, jobCommand, type Situation } from "./situation.ts";
 
 /** Explains what the rollout of the current version of the job waits for. */
@@ -32,7 +32,7 @@ export function deploymentWaits(situation: Situation): JobWait[] {
       return situation.groups.flatMap(({ name }) => {
         const state = deploymentStateOf(latest, name);
         const hasLostCanary = state?.progressive && isCanarying(state) && state.healthyAllocs < state.desiredCanaries;
-        return hasLostCanary ? canaryWait(situation, state, name) : [];
+        return hasLostCanary ? canaryWait(situation, latest, state, name) : [];
       });
     case "failed":
       if (!isIncomplete(situation)) return [];
@@ -68,7 +68,7 @@ function groupWait(
 ): JobWait | undefined {
   const state = deploymentStateOf(deployment, group);
   if (!state) return undefined;
-  if (isCanarying(state)) return canaryWait(situation, state, group);
+  if (isCanarying(state)) return canaryWait(situation, deployment, state, group);
   const outdated = (situation.slotsOfGroup.get(group) ?? []).filter((slot) => isOutdated(situation, slot));
   if (outdated.length === 0) return undefined;
   const max = update?.maxParallel ?? 1;
@@ -79,8 +79,18 @@ function groupWait(
   return empty(JobWait, { kind: "max-parallel", group, message, remedy });
 }
 
-function canaryWait({ job }: Situation, state: DeploymentState, group: string): JobWait {
-  const { healthyAllocs: healthy, desiredCanaries, autoPromote } = state;
+function canaryWait(
+  { store, job, nowMs }: Situation,
+  deployment: Deployment,
+  state: DeploymentState,
+  group: string,
+): JobWait {
+  const { healthyAllocs, placedCanaries, desiredCanaries, autoPromote } = state;
+  const canaries = new Set(placedCanaries);
+  const down = [...relapsesOf(store, deployment, nowMs).keys()].filter((slot) =>
+    canaries.has(store.allocations.idAt(slot)),
+  );
+  const healthy = healthyAllocs - down.length;
   const name = JSON.stringify(group);
   if (healthy < desiredCanaries) {
     const message = `Group ${name} waits for its canaries: ${healthy} of ${desiredCanaries} are healthy.`;

@@ -1,5 +1,5 @@
 import { type Clock, err, ok, type Random, type Result, uuidFrom } from "#core/base";
-import { deploymentEvaluation, failing } from "#core/deployment";
+import { checkPromotion, deploymentEvaluation, failing } from "#core/deployment";
 import type { Command } from "#core/fsm";
 import { type Deployment, type Evaluation, isDeploymentActive, UNBLOCKING_DESCRIPTION } from "#core/model";
 import { runningDescription } from "#core/scheduler";
@@ -55,6 +55,9 @@ export class Deployments {
   async promote(id: string, all: boolean, groups: readonly string[]): Promise<Result<DeploymentUpdated>> {
     const found = this.#find(id, "promote");
     if (!found.ok) return found;
+    const named = all ? Object.keys(found.value.taskGroups ?? {}) : groups;
+    const checked = checkPromotion(this.#ports.store(), found.value, named, this.#ports.clock.nowMs());
+    if (!checked.ok) return checked;
     const evaluation = this.#evaluation(found.value);
     return this.#write({ name: "deploymentPromotion", payload: { deploymentId: id, all, groups, evaluation } });
   }
