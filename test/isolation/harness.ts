@@ -9,7 +9,7 @@ import type { Exit } from "#core/runner";
 import type { Driver, DriverContext, DriverPlugin, LaunchRequest } from "#client/driver/contract";
 import { exec } from "#client/driver/exec";
 import { SupervisorLink } from "#client/supervisor";
-import { allocPlaces, makeAllocDirectory, makeTaskDirectory, taskPlaces } from "#client/task";
+import { allocPlaces, closeAllocDirectory, makeAllocDirectory, makeTaskDirectory, taskPlaces } from "#client/task";
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 
@@ -82,6 +82,7 @@ export class DriverHarness {
     mkdirSync(join(this.folder, "allocs"), { recursive: true });
     const alloc = allocPlaces(join(this.folder, "allocs"), allocId);
     const task = taskPlaces(alloc, "main");
+    assert.ok(closeAllocDirectory(alloc).ok);
     assert.ok(makeAllocDirectory(alloc, [NOBODY]).ok && makeTaskDirectory(task, NOBODY).ok);
     const names = { taskName: "main", groupName: "work", jobId: "test", jobName: "test", namespace: "default" };
     return {

@@ -1,4 +1,4 @@
-import { chmod, mkdir, rename, statfs } from "node:fs/promises";
+import { mkdir, rename, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import {
   type Clock,
@@ -96,8 +96,8 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
   try {
     await removeTree(staging);
     await mkdir(staging, 0o700);
-    await mkdir(inner);
-    await chmod(inner, 0o711);
+    // The folder arrives closed, and `admitData` decides whether to open it.
+    await mkdir(inner, 0o700);
     const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(
       framesWithTimeout(fetch, deadlineMs),
     );

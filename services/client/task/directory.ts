@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  chownSync,
   closeSync,
   constants,
   existsSync,
@@ -67,7 +68,20 @@ const COMMON_MODE = 0o1777;
 const SECRET_MODE = 0o700;
 /** Other users may pass through the allocation's folder, but not list it. */
 const ROOT_MODE = 0o711;
+const GROUP_ROOT_MODE = 0o710;
 const OTHERS_MAY_WRITE = 0o022;
+
+/**
+ * Creates the folder of an allocation if it is missing, and closes it to the users of the node, except for the members
+ * of the group `gid`. Its owner stays the agent, because an owner could open it again or replace the folders in it.
+ */
+export function closeAllocDirectory(places: AllocPlaces, gid?: number): Result<void> {
+  return attempt(`the allocation's directory ${places.root}`, () => {
+    makeRoot(places);
+    if (gid !== undefined) chownSync(places.root, ownUser().uid, gid);
+    chmodSync(places.root, gid === undefined ? SECRET_MODE : GROUP_ROOT_MODE);
+  });
+}
 
 /**
  * Creates the folders of an allocation. `users` are the users that the tasks run as, without the agent's own user. If
@@ -83,13 +97,11 @@ export function makeAllocDirectory(places: AllocPlaces, users: readonly Owner[] 
 
 /**
  * Creates the folders of an allocation with containers. The shared folders are writable for all users, because an image
- * chooses its own user. To keep the node's users out, the parent folder is closed; containers do not need it, because
- * they use mounts. The parent stays open only if a task without isolation runs as one of the node's users.
+ * chooses its own user.
  */
-export function makeContainerAllocDirectory(places: AllocPlaces, hasUserOfNode: boolean): Result<void> {
+export function makeContainerAllocDirectory(places: AllocPlaces): Result<void> {
   return attempt(`the allocation's directory ${places.root}`, () => {
     makeRoot(places);
-    if (!hasUserOfNode) chmodSync(places.root, SECRET_MODE);
     for (const folder of sharedFolders(places)) make(folder, COMMON_MODE);
   });
 }
@@ -150,15 +162,16 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
 }
 
 /**
- * Makes the data that `handOnData` has moved accessible again. It first removes setuid bits and device files, which
- * root in a container may have left and which would let a user of the node become root.
+ * Removes setuid bits and device files from the data of a previous allocation, because they would let a user of the
+ * node become another user. It then opens the allocation's folder, unless that `staysClosed`. Such a folder must not be
+ * open even for a moment, because a process that has entered a folder below it keeps its access.
  */
-export async function admitData({ root }: AllocPlaces): Promise<Result<void>> {
+export async function admitData({ root }: AllocPlaces, { staysClosed = false } = {}): Promise<Result<void>> {
   try {
     const found = lstatSync(root, { throwIfNoEntry: false });
     if (found === undefined || (found.mode & 0o777) !== SECRET_MODE) return ok(undefined);
     if (process.platform === "linux" && ownUser().uid === 0) await disarmTree(root);
-    chmodSync(root, ROOT_MODE);
+    if (!staysClosed) chmodSync(root, ROOT_MODE);
     return ok(undefined);
   } catch (cause) {
     return err("io", `cannot check the data in ${root} for setuid files: ${(cause as Error).message}`);

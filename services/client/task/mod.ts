@@ -6,6 +6,7 @@ export {
   type AllocPlaces,
   allocPlaces,
   admitData,
+  closeAllocDirectory,
   handOnData,
   isDiskFull,
   isTaskFolder,

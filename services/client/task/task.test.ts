@@ -263,6 +263,8 @@ describe("the data of a replaced allocation", () => {
     expect(handOnData(from, to, [])).toMatchObject({ ok: true });
     expect(readdirSync(to.shared)).toEqual(["data"]);
     expect(statSync(to.root).mode & 0o777).toBe(0o700);
+    await admitData(to, { staysClosed: true });
+    expect(statSync(to.root).mode & 0o777).toBe(0o700);
     await admitData(to);
     expect(statSync(to.root).mode & 0o777).toBe(0o711);
     rmSync(folder, { recursive: true });

@@ -8,7 +8,13 @@ import { systemClock, systemTimers } from "#cli/platform";
 import type { Driver, LaunchRequest, RunWatcher, StartResult } from "#client/driver/contract";
 import { docker, podman } from "#client/driver/docker";
 import { SupervisorLink } from "#client/supervisor";
-import { allocPlaces, makeContainerAllocDirectory, makeContainerDirectory, taskPlaces } from "#client/task";
+import {
+  allocPlaces,
+  closeAllocDirectory,
+  makeContainerAllocDirectory,
+  makeContainerDirectory,
+  taskPlaces,
+} from "#client/task";
 import { BUSYBOX_IMAGE, type ContainerDaemon, until } from "#test/support";
 
 const quiet: Logger = { log: () => undefined, child: () => quiet };
@@ -100,7 +106,8 @@ export class DriverRig implements Disposable {
     const allocId = more.allocId ?? randomUUID();
     const alloc = allocPlaces(this.folder, allocId);
     const places = taskPlaces(alloc, "main");
-    orThrow(makeContainerAllocDirectory(alloc, false));
+    orThrow(closeAllocDirectory(alloc));
+    orThrow(makeContainerAllocDirectory(alloc));
     orThrow(makeContainerDirectory(places));
     return new RigTask(this.driver, {
       runId: `${allocId}-1`,

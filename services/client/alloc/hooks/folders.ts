@@ -1,6 +1,7 @@
 import { ok, type Result } from "#core/base";
 import {
   admitData,
+  closeAllocDirectory,
   makeAllocDirectory,
   makeContainerAllocDirectory,
   makeContainerDirectory,
@@ -8,14 +9,14 @@ import {
   writePayload,
 } from "#client/task";
 import { ownerOf, ownersOf, runsImage } from "../launch.ts";
-import type { AllocHook, HookResult, TaskHook } from "./contract.ts";
+import type { AllocContext, AllocHook, HookResult, TaskHook } from "./contract.ts";
 
 export const stickyData: AllocHook = {
   name: "sticky-data",
   repeats: "never",
   isNeeded: ({ allocation, group: { ephemeralDisk } }) =>
     allocation.previousAllocation !== "" && (ephemeralDisk?.sticky === true || ephemeralDisk?.migrate === true),
-  run: async ({ places }) => resultOf(await admitData(places)),
+  run: async (context) => resultOf(await admitData(context.places, { staysClosed: accessOf(context).isClosed })),
 };
 
 /** Creates the allocation's folders. It runs before every start, because the last run may have damaged them. */
@@ -25,18 +26,30 @@ export const allocFolders: AllocHook = {
   isNeeded: () => true,
   run(context) {
     const { environment, places } = context;
-    const tasks = context.group.tasks ?? [];
-    if (!tasks.some((task) => runsImage(task, environment)))
-      return resultOf(makeAllocDirectory(places, ownersOf(context, environment)));
-    const plain = tasks.filter(({ driver }) => environment.drivers.get(driver)?.capabilities.filesystem === "none");
+    const { isClosed, gid } = accessOf(context);
+    const closed = isClosed ? closeAllocDirectory(places, gid) : ok(undefined);
+    if (!closed.ok) return resultOf(closed);
     return resultOf(
-      makeContainerAllocDirectory(
-        places,
-        plain.some((task) => ownerOf({ ...context, task }, environment) !== undefined),
-      ),
+      (context.group.tasks ?? []).some((task) => runsImage(task, environment))
+        ? makeContainerAllocDirectory(places)
+        : makeAllocDirectory(places, ownersOf(context, environment)),
     );
   },
 };
+
+/**
+ * Decides who may enter the allocation's folder. An isolated task can leave a setuid program there, with which a user
+ * of the node could become the task's user and read the secrets of other tasks. Isolated tasks never pass through the
+ * folder, but the others do, so it admits the group of their users. A folder has only one group, and therefore stays
+ * open if they have several.
+ */
+function accessOf(context: AllocContext): { readonly isClosed: boolean; readonly gid: number | undefined } {
+  const { environment } = context;
+  const tasks = context.group.tasks ?? [];
+  const plain = tasks.filter(({ driver }) => environment.drivers.get(driver)?.capabilities.filesystem === "none");
+  const gids = [...new Set(plain.flatMap((task) => ownerOf({ ...context, task }, environment)?.gid ?? []))];
+  return { isClosed: plain.length < tasks.length && gids.length <= 1, gid: gids[0] };
+}
 
 export const taskFolders: TaskHook = {
   name: "task-folders",
