@@ -11,6 +11,7 @@ import {
   type Job,
   type Node,
 } from "#core/model";
+import { predecessorFinder } from "#core/scheduler";
 import {
   finishedWorkFinder,
   hasFinishedBeforeStop,
@@ -84,12 +85,13 @@ export function* findGarbage(
   const allocationIds: string[] = [];
   const surplusAfter = surplusFinder(store, nowMs);
   const departedSurplusAfter = newestKeeper(DEPARTED_EVALUATIONS_MAX);
+  const isPredecessor = predecessorFinder(store);
   let slots: readonly number[] = [];
   for (const evaluation of store.evaluations.clone().values()) {
     if (isStepOver(1 + slots.length)) yield;
     slots = allocations.ofEvaluation(evaluation.id);
     const belongsToGone = gone.has(rowKey(evaluation.namespace, evaluation.jobId));
-    const isOld = belongsToGone || isCollectableEvaluation(store, evaluation, slots, rules, nowMs);
+    const isOld = belongsToGone || isCollectableEvaluation(store, evaluation, slots, rules, nowMs, isPredecessor);
     const isRecord = isOld && !belongsToGone && recordsWork(store, evaluation, slots);
     const garbage = isRecord ? departedSurplusAfter(evaluation) : isOld ? evaluation : surplusAfter(evaluation, slots);
     if (!garbage) continue;
@@ -221,7 +223,8 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
  *
  * Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack allocations, and
  * would get new ones although its `reschedule` block allows no further attempt. An allocation whose ephemeral disk has
- * yet to be handed on is also kept, because its node would delete the files if it were removed.
+ * yet to be handed on is also kept, because its node would delete the files if it were removed. So is one whose
+ * replacement waits for room, because the scheduler derives the replacement from it.
  */
 function isCollectableEvaluation(
   store: Store,
@@ -229,6 +232,7 @@ function isCollectableEvaluation(
   slots: readonly number[],
   rules: GarbageRules,
   nowMs: number,
+  isPredecessor: (job: Job, slot: number) => boolean,
 ): boolean {
   const isBatch = isBatchJob(evaluation);
   const ageMs = isBatch ? rules.batchEvaluationAgeMs : rules.evaluationAgeMs;
@@ -242,7 +246,7 @@ function isCollectableEvaluation(
     store.allocations.isLiveAt(slot) ||
     isEndAwaited(store, slot, nowMs) ||
     isDiskAwaited(store, slot) ||
-    (job !== undefined && !job.stop && isBroken(store, slot));
+    (job !== undefined && !job.stop && (isBroken(store, slot) || isPredecessor(job, slot)));
   return !slots.some(isNeeded);
 }
 

@@ -9,6 +9,7 @@ export { couldTake } from "./could-take.ts";
 export type { BusyDevice, MissingDevice } from "./devices.ts";
 export { type Obstacle, Prospects, type Shortage } from "./obstacles.ts";
 export { allowsOversubscription, allowsCluster, allowsPool } from "./pool-settings.ts";
+export { predecessorFinder } from "./predecessors.ts";
 export { runningDescription } from "./rollout.ts";
 export type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 export { type Decision, schedule, scheduleInSteps } from "./schedule.ts";

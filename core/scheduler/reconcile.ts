@@ -163,7 +163,7 @@ const replacedLater: ReadonlySet<string> = new Set([
  * Finds the allocations that were stopped to be replaced, or evicted by a more important job, but whose replacements
  * have found no room yet. The newest come first.
  */
-function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | undefined): number[] {
+export function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | undefined): number[] {
   const { allocations } = store;
   const isLeft = (slot: number): boolean => {
     const desired = allocations.desiredAt(slot);
@@ -292,7 +292,7 @@ function withFinishedWork(
  * allocations, for finished ones of a batch job, and for failed ones, which only the reschedule policy or a new version
  * of the job may replace.
  */
-function holdsName({ allocations }: Store, job: Job, slot: number): boolean {
+export function holdsName({ allocations }: Store, job: Job, slot: number): boolean {
   if (allocations.desiredAt(slot) !== "run" || allocations.columns.isReplaced.get(slot) === 1) return false;
   const client = allocations.clientAt(slot);
   if (client === "lost") return false;

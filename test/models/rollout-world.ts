@@ -2,11 +2,11 @@ import { Heap, Prng, uuidFrom } from "#core/base";
 import { DeploymentWatcher } from "#core/deployment";
 import { type Applied, type Command, encodeCommand, persist, restore, StateMachine } from "#core/fsm";
 import { type Evaluation, type Job, newEvaluation, type NodeReport } from "#core/model";
-import { checkPlan, planEntries } from "#core/pipeline";
+import { checkPlan, findGarbage, planEntries } from "#core/pipeline";
 import { packReport } from "#core/rpc";
-import { schedule } from "#core/scheduler";
+import { schedule, withoutPauses } from "#core/scheduler";
 import { type ChangeSet, Store } from "#core/store";
-import { nodeEvaluations } from "#server/leader";
+import { forcedGarbageRules, nodeEvaluations } from "#server/leader";
 import { evaluationsAfter } from "#server/nodes";
 import { soundPlan } from "./plan-checker.ts";
 import { sampleNode } from "./samples.ts";
@@ -128,6 +128,10 @@ export class RolloutWorld {
     this.apply({ name: "nodeRegister", payload: { node: sampleNode(number), evaluations: [] } });
     for (const jobId of [...this.#blocked, ...this.store.systemJobs().map(({ id }) => id)]) this.evaluate(jobId);
     this.#settle();
+  }
+
+  collectGarbage(): void {
+    this.apply({ name: "reap", payload: withoutPauses(findGarbage(this.store, forcedGarbageRules, this.#nowMs)) });
   }
 
   /** Replaces the leader. The new one knows only what is in the store. */

@@ -3,7 +3,7 @@
  * free, watches the heartbeats of nodes, and removes garbage. When a server becomes the leader, it rebuilds its queues
  * and timers from the store; when it loses the leadership, it discards them.
  */
-export { defaultGarbageRules } from "./collect-garbage.ts";
+export { defaultGarbageRules, forcedGarbageRules } from "./collect-garbage.ts";
 export { proposeWith } from "./evaluation-writes.ts";
 export { Leader, type LeaderOptions } from "./leader.ts";
 export { describeStall } from "./log-stall.ts";
