@@ -251,14 +251,13 @@ function isCollectableEvaluation(
 }
 
 /**
- * An ended deployment is kept as long as an allocation refers to it. One that has not succeeded is also kept until its
- * job changes, because the scheduler would otherwise roll out the same version again.
+ * An ended deployment is kept as long as an allocation refers to it. It is also kept until its job changes,
+ * because the scheduler would otherwise roll out the same version again.
  */
 function isCollectableDeployment(store: Store, deployment: Deployment, rules: GarbageRules, nowMs: number): boolean {
   if (isDeploymentActive(deployment) || deployment.modifyTimeMs > nowMs - rules.deploymentAgeMs) return false;
   const job = store.job(deployment.namespace, deployment.jobId);
-  const isCurrent = job !== undefined && isDeploymentOf(deployment, job);
-  if (isCurrent && deployment.status !== "successful") return false;
+  if (job !== undefined && isDeploymentOf(deployment, job)) return false;
   return store.allocations.deployments.find(deployment.id) === undefined;
 }
 

@@ -76,3 +76,10 @@ test.each<[string, (world: RolloutWorld) => void]>([
   world.collectGarbage();
   expect(slotsOf(world)).toHaveLength(liveVersions(world).length);
 });
+
+test("a version whose allocations were all collected is not rolled out a second time", () => {
+  const world = running({ ...web("one", 0, { count: 1 }), type: "system" });
+  collectDuringOutage(world);
+  expect(liveVersions(world)).toEqual([0]);
+  expect(world.store.latestDeployment("default", "web")?.status).toBe("successful");
+});
