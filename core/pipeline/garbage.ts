@@ -1,5 +1,6 @@
 import {
   type Deployment,
+  deploymentStateOf,
   type Evaluation,
   type EvaluationTrigger,
   hasEnded,
@@ -156,7 +157,17 @@ function isSuperseded(store: Store, slot: number): boolean {
   const client = allocations.clientAt(slot);
   if (allocations.desiredAt(slot) === "run" || !hasEnded(client) || client === "failed") return false;
   if (allocations.columns.isReplaced.get(slot) === 0 && allocations.jobAt(slot).type !== "system") return false;
-  return !isDiskAwaited(store, slot) && !hasFinishedBeforeStop(store, slot);
+  return !isDiskAwaited(store, slot) && !hasFinishedBeforeStop(store, slot) && !provesPlacement(store, slot);
+}
+
+/**
+ * Whether an allocation shows that an active deployment has lost all that it had placed in a group. Without it, the
+ * next placement would count as the first, and would extend the progress deadline.
+ */
+function provesPlacement({ allocations, deployments }: Store, slot: number): boolean {
+  const deployment = deployments.get(allocations.deployments.at(allocations.columns.deployment.get(slot)));
+  if (!deployment || !isDeploymentActive(deployment)) return false;
+  return deploymentStateOf(deployment, allocations.groupAt(slot))?.placedAllocs === 0;
 }
 
 /** Returns a function that counts rows, and returns true each time the count reaches `ROWS_PER_STEP`. */
@@ -246,6 +257,7 @@ function isCollectableEvaluation(
     store.allocations.isLiveAt(slot) ||
     isEndAwaited(store, slot, nowMs) ||
     isDiskAwaited(store, slot) ||
+    provesPlacement(store, slot) ||
     (job !== undefined && !job.stop && (isBroken(store, slot) || isPredecessor(job, slot)));
   return !slots.some(isNeeded);
 }

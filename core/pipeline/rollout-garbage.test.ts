@@ -83,3 +83,12 @@ test("a version whose allocations were all collected is not rolled out a second 
   expect(liveVersions(world)).toEqual([0]);
   expect(world.store.latestDeployment("default", "web")?.status).toBe("successful");
 });
+
+test("the replacement of a lost canary does not extend the progress deadline", () => {
+  const world = running(web("one"));
+  const update = empty(UpdateStrategy, { maxParallel: 1, canary: 1, progressDeadlineNs: 60e9 });
+  world.fate = () => ({});
+  world.register(web("two", 1, { update }));
+  collectDuringOutage(world.pass(50));
+  expect(world.pass(15).store.latestDeployment("default", "web")?.status).toBe("failed");
+});
