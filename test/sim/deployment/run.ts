@@ -1,7 +1,7 @@
 import { Prng } from "#core/base";
 import { isDeploymentActive, type Job, ReschedulePolicy, Resources, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/models";
+import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 const PROGRESS_SECONDS = 60;
 /** The grace period in which a new leader enforces no progress deadline. */
@@ -79,7 +79,7 @@ function jobOf(plan: Plan, version: number): Job {
   return sampleJob({ type, taskGroups: [group] });
 }
 
-/** Rolls out several versions of a job while instances fail, nodes are lost, and leaders change. */
+/** Rolls out several versions of a job while instances fail, nodes are lost, garbage is collected, and leaders change. */
 export function runDeploymentSeed(seed: number): DeploymentSeedResult {
   const random = new Prng(seed);
   const plan = draw(random);
@@ -178,6 +178,7 @@ class Rollout {
     if (this.#random.below(200) === 0) this.#withGrace(() => this.#world.restart());
     if (this.#plan.type === "system" && this.#random.below(100) === 0) this.#addNode();
     if (this.#plan.losesNodes && this.#lostNodes < NODES - 2 && this.#random.below(60) === 0) this.#loseNode();
+    if (this.#random.below(10) === 0) this.#world.collectGarbage();
     // A person promotes the canaries some time after they are healthy.
     if (this.#random.below(20) === 0) this.#promote();
   }
@@ -190,7 +191,9 @@ class Rollout {
   #addNode(): void {
     this.#hasTrouble = true;
     this.#additional++;
-    this.#world.addNode(this.#world.store.nodes.size + 1);
+    let number = NODES + 1;
+    while (this.#world.store.nodes.get(sampleNode(number).id)) number++;
+    this.#world.addNode(number);
   }
 
   #loseNode(): void {
