@@ -6,7 +6,7 @@ import {
   type TaskGroup,
   type UpdateStrategy,
 } from "#core/model";
-import type { Store } from "#core/store";
+import { groupOf, type Store } from "#core/store";
 import type { Moment } from "./reschedule.ts";
 import { hasRollout, type Rollout, undecided } from "./rollout.ts";
 import { staggerEnds } from "./stagger.ts";
@@ -35,6 +35,7 @@ interface Subject {
   readonly store: Store;
   readonly job: Job;
   readonly group: TaskGroup;
+  readonly slots: readonly number[];
   readonly candidates: ReadonlySet<number>;
   readonly moment: Moment;
   readonly rollout: Rollout | undefined;
@@ -61,7 +62,8 @@ const unlimited: SystemPace = {
   members: 0,
 };
 
-export function systemPaceOf({ store, job, group, candidates, moment, rollout }: Subject, now: Standing): SystemPace {
+export function systemPaceOf(subject: Subject, now: Standing): SystemPace {
+  const { store, job, group, candidates, moment, rollout } = subject;
   if (!rollout || !group.update || !hasRollout(job, group)) return unlimited;
   const { allocations } = store;
   const { deployment } = rollout;
@@ -88,7 +90,7 @@ export function systemPaceOf({ store, job, group, candidates, moment, rollout }:
     const nextStepMs = now.due.length > replaceable ? ends[0] : undefined;
     return { ...unlimited, members: members.length, replaceable, nextStepMs };
   }
-  const earlierVersion = earlierVersionOf(store, job, now.due, placed.length > 0);
+  const earlierVersion = earlierVersionOf(subject, now.due);
   const isReachable = (slot: number): boolean => candidates.has(allocations.columns.node.get(slot));
   return {
     replaceable: isOver || isPaused ? 0 : Math.max(0, canaries - placed.length),
@@ -116,12 +118,24 @@ function remainingCanaries(state: DeploymentState | undefined, nodes: number): n
 
 /**
  * Returns the version to run while the rollout is held back. It is one that the old allocations run, preferably a
- * stable one. If canaries have replaced all old allocations, the latest stable version is chosen.
+ * stable one. If all of them were replaced or their nodes are away, it is the latest version that reached every node,
+ * or else the latest that was healthy on any node. A group that this version did not run has nothing to return to.
  */
-function earlierVersionOf(store: Store, job: Job, old: readonly number[], hasCanaries: boolean): Job | undefined {
-  const numbers = new Set(old.map((slot) => store.allocations.jobAt(slot).version));
+function earlierVersionOf({ store, job, group, slots }: Subject, old: readonly number[]): Job | undefined {
+  const { allocations } = store;
   const earlier = store.versionsOf(job.namespace, job.id).filter(({ version, stop }) => version < job.version && !stop);
-  const running = earlier.filter(({ version }) => numbers.has(version));
-  const choices = running.length === 0 && hasCanaries ? earlier : running;
-  return choices.find(({ stable }) => stable) ?? running[0];
+  const runBy = (some: readonly number[]): Job[] => {
+    const numbers = new Set(some.map((slot) => allocations.jobAt(slot).version));
+    return earlier.filter(({ version }) => numbers.has(version));
+  };
+  const running = runBy(old);
+  if (running.length > 0) return running.find(({ stable }) => stable) ?? running[0];
+  const last =
+    earlier.find(hasReachedAllNodes) ?? runBy(slots.filter((slot) => allocations.healthAt(slot) === "healthy"))[0];
+  return last && (groupOf(last, group.name)?.count ?? 0) > 0 ? last : undefined;
+}
+
+/** A version without a rollout replaces all allocations at once, but never becomes stable. */
+function hasReachedAllNodes(job: Job): boolean {
+  return job.stable || !(job.taskGroups ?? []).some((group) => hasRollout(job, group));
 }
