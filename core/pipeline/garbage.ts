@@ -86,7 +86,7 @@ export function* findGarbage(
   const allocationIds: string[] = [];
   const surplusAfter = surplusFinder(store, nowMs);
   const departedSurplusAfter = newestKeeper(DEPARTED_EVALUATIONS_MAX);
-  const isPredecessor = predecessorFinder(store);
+  const isPredecessor = predecessorFinder(store, nowMs);
   let slots: readonly number[] = [];
   for (const evaluation of store.evaluations.clone().values()) {
     if (isStepOver(1 + slots.length)) yield;

@@ -10,21 +10,21 @@ import { isOnTrial, rolloutOf } from "./rollout.ts";
  * Each job is examined once. The function remembers the allocations that are not needed, rather than those that are, so
  * that it also protects an allocation that is lost between two calls.
  */
-export function predecessorFinder(store: Store): (job: Job, slot: number) => boolean {
+export function predecessorFinder(store: Store, nowMs: number): (job: Job, slot: number) => boolean {
   const needlessOfJob = new Map<Job, ReadonlySet<string>>();
   return (job, slot) => {
     if (job.type !== "service" || leftBehind(store, [slot], undefined).length === 0) return false;
-    const needless = needlessOfJob.get(job) ?? needlessPredecessors(store, job);
+    const needless = needlessOfJob.get(job) ?? needlessPredecessors(store, job, nowMs);
     needlessOfJob.set(job, needless);
     return !needless.has(store.allocations.idAt(slot));
   };
 }
 
 /** Returns the ids of the allocations that were stopped to be replaced, but for which their group has no name left. */
-function needlessPredecessors(store: Store, job: Job): ReadonlySet<string> {
+function needlessPredecessors(store: Store, job: Job, nowMs: number): ReadonlySet<string> {
   const { allocations } = store;
   const slots = allocations.ofJob(job.namespace, job.id);
-  const rollout = rolloutOf(store, job, slots);
+  const rollout = rolloutOf(store, job, slots, nowMs);
   const held = new Map<string, Set<number>>();
   for (const slot of slots) {
     if (!holdsName(store, job, slot) || isOnTrial(rollout, slot)) continue;
