@@ -69,7 +69,7 @@ export function reconcileGroup(
   const departures = new Departures(store, broken, moment.nowMs);
   const regular = kept.filter((slot) => !isCanary(slot));
   const moving = regular.filter((slot) => departures.leaves(slot));
-  const there = regular.filter((slot) => !departures.leaves(slot)).toSorted(byNameIndex(store));
+  const there = regular.filter((slot) => !departures.leaves(slot)).toSorted(byNameAndVersion(store));
   const duplicates = rollout ? duplicatesIn(store, there) : new Set<number>();
   const here = duplicates.size === 0 ? there : there.filter((slot) => !duplicates.has(slot));
   const staying = here.slice(0, group.count);
@@ -142,7 +142,7 @@ function keptAfter(holders: readonly number[], { resumed, needless }: Reunion): 
   return [...holders, ...resumed].filter((slot) => !leaving.has(slot));
 }
 
-/** Finds the older allocations among those that share a name. Promoting a canary leaves such duplicates behind. */
+/** Finds all but the last of the allocations that share a name. Promoting a canary leaves such duplicates behind. */
 function duplicatesIn({ allocations: { columns } }: Store, ordered: readonly number[]): Set<number> {
   const duplicates = new Set<number>();
   for (const [at, slot] of ordered.entries()) {
@@ -262,7 +262,7 @@ function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone
   const isEarlier = (slot: number): boolean => isDone(slot) && !isSameVersion(allocations.jobAt(slot), job);
   if (!holders.some(isEarlier)) return holders;
   const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
-  const newest = new Map(holders.toSorted(byNameIndex(store)).map((slot) => [nameOf(slot), slot]));
+  const newest = new Map(holders.toSorted(byNameAndVersion(store)).map((slot) => [nameOf(slot), slot]));
   return holders.filter((slot) => !isEarlier(slot) || newest.get(nameOf(slot)) === slot);
 }
 
@@ -299,9 +299,13 @@ export function holdsName({ allocations }: Store, job: Job, slot: number): boole
   return client !== "complete" || job.type === "batch";
 }
 
-function byNameIndex({ allocations: { columns } }: Store): (left: number, right: number) => number {
+/** The version counts before the age, because an old instance may have been replaced after its canary was placed. */
+function byNameAndVersion({ allocations }: Store): (left: number, right: number) => number {
+  const { columns } = allocations;
   return (left, right) =>
     columns.nameIndex.get(left) - columns.nameIndex.get(right) ||
+    allocations.jobAt(left).createIndex - allocations.jobAt(right).createIndex ||
+    allocations.jobAt(left).version - allocations.jobAt(right).version ||
     columns.createIndex.get(left) - columns.createIndex.get(right);
 }
 
