@@ -1,4 +1,3 @@
-import { healthyCanaries } from "#core/fsm";
 import {
   type Deployment,
   type DeploymentState,
@@ -11,6 +10,7 @@ import {
   progressiveStatesOf,
 } from "#core/model";
 import { hasSameSpec, isBroken, nextAttemptAt, relapsesOf, type Store } from "#core/store";
+import { currentCanaries, lacksCanaries } from "./promotion.ts";
 
 /** The next thing that should happen to a deployment. */
 export type Step =
@@ -35,6 +35,8 @@ interface GroupProgress {
   readonly progress: Progress;
 }
 
+/** The interval at which canaries on silent nodes are checked. A node may return without changing an allocation. */
+const LOOK_AGAIN_MS = 5000;
 const WAIT: Step = { kind: "wait", untilMs: undefined };
 
 /** Decides the next step. A deadline before `deadlinesFromMs` is postponed to that time. */
@@ -80,10 +82,11 @@ function dueStep(
     : undefined;
 }
 
-/** Returns the time from which all new allocations of these groups work. It is infinite while one is down. */
+/** Returns the earliest time from which all new allocations of these groups work. It is infinite while one is down. */
 function recoveryMs(store: Store, deployment: Deployment, groups: readonly GroupProgress[], nowMs: number): number {
   const names = new Set(groups.map(({ name }) => name));
-  let latestMs = 0;
+  const isLacking = groups.some(({ state }) => isCanarying(state) && lacksCanaries(store, state));
+  let latestMs = isLacking ? nowMs + LOOK_AGAIN_MS : 0;
   for (const [slot, fromMs] of relapsesOf(store, deployment, nowMs))
     if (names.has(store.allocations.groupAt(slot))) latestMs = Math.max(latestMs, fromMs);
   return latestMs;
@@ -101,7 +104,7 @@ function progressOf(store: Store, deployment: Deployment, group: string, state: 
   if (state.progressive && state.progressive.phase !== "ended")
     return trafficProgress(deployment, state, state.progressive);
   if (isCanarying(state))
-    return healthyCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
+    return currentCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
   if (state.healthyAllocs < state.desiredTotal) return "needs progress";
   // A system job has no stops to wait for: its canaries replace old allocations directly, and the old allocations on
   // ineligible nodes keep running.

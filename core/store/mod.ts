@@ -57,4 +57,4 @@ export { finishedWorkFinder, hasFinishedBeforeStop } from "./finished-work.ts";
 export { isBaselineAt } from "./baseline.ts";
 export { csiClaimKey } from "./csi-tables.ts";
 export { csiPluginSummary, csiVolumeStub, readCsiPlugin, readCsiVolume } from "./read-csi.ts";
-export { relapsesOf, worksFromMs } from "./working.ts";
+export { isCanaryMissed, isOutOfReach, relapsesOf, worksFromMs } from "./working.ts";

@@ -1,5 +1,6 @@
 import { type Deployment, isBatchJob, isTaskPaused, type Task, type TaskState } from "#core/model";
 import { ownMember } from "#core/base";
+import { isNodeLost } from "./absence.ts";
 import { detailsOf } from "./read-allocation.ts";
 import type { Store } from "./store.ts";
 
@@ -30,6 +31,19 @@ export function worksFromMs(
     return Math.ceil(startMs + minHealthyTimeNs / 1e6);
   };
   return Math.max(0, ...(group.tasks ?? []).filter(isLasting).map(({ name }) => fromMs(ownMember(states, name))));
+}
+
+/** Whether the health and task states of an allocation may be out of date, because its node has fallen silent. */
+export function isOutOfReach(store: Store, slot: number): boolean {
+  return store.allocations.clientAt(slot) === "unknown" || isNodeLost(store, slot);
+}
+
+/**
+ * Whether a canary does not count for a promotion because of its node. The rollout of a system job does not wait for a
+ * node that is away, and its canaries stand in for no instance on another node.
+ */
+export function isCanaryMissed(store: Store, slot: number): boolean {
+  return store.allocations.jobAt(slot).type === "service" && isOutOfReach(store, slot);
 }
 
 function isLasting({ lifecycle }: Task): boolean {

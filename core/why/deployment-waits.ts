@@ -11,7 +11,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken, relapsesOf } from "#core/store";
+import { isBroken, isCanaryMissed, relapsesOf } from "#core/store";
 import { allocationsText, jobCommand, type Situation } from "./situation.ts";
 
 /** Explains what the rollout of the current version of the job waits for. */
@@ -86,10 +86,14 @@ function canaryWait(
   group: string,
 ): JobWait {
   const { healthyAllocs, placedCanaries, desiredCanaries, autoPromote } = state;
-  const canaries = new Set(placedCanaries);
-  const down = [...relapsesOf(store, deployment, nowMs).keys()].filter((slot) =>
-    canaries.has(store.allocations.idAt(slot)),
-  );
+  const { allocations } = store;
+  const relapses = relapsesOf(store, deployment, nowMs);
+  const down = (placedCanaries ?? []).filter((id) => {
+    const slot = allocations.slotOf(id);
+    if (slot === undefined || !allocations.isLiveAt(slot) || allocations.columns.isReplaced.get(slot) === 1)
+      return false;
+    return relapses.has(slot) || (allocations.healthAt(slot) === "healthy" && isCanaryMissed(store, slot));
+  });
   const healthy = healthyAllocs - down.length;
   const name = JSON.stringify(group);
   if (healthy < desiredCanaries) {
