@@ -1,5 +1,14 @@
-import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import { isDiskMoving, type JobCounts, type Store, isMigrating, isStillFailing, worksFromMs } from "#core/store";
+import { deploymentStateOf, hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
+import {
+  isBaselineAt,
+  isDiskMoving,
+  type JobCounts,
+  type Store,
+  isMigrating,
+  isOutOfReach,
+  isStillFailing,
+  worksFromMs,
+} from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -50,9 +59,10 @@ function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
   return deadlineNs < 0 || (forceDeadlineMs > 0 && forceDeadlineMs <= nowMs);
 }
 
-/** The facts about a group's live allocations that a drain needs. */
+/** The facts that a drain needs about a group's regular allocations, its canaries or its baseline. */
 interface GroupState {
   readonly migrate: TaskGroup["migrate"];
+  readonly wanted: number;
   /** The number of working allocations that are not migrating yet. */
   working: number;
   /** The number of allocations that were healthy but do not work now, and are not migrating yet. */
@@ -61,32 +71,51 @@ interface GroupState {
   readonly movableDown: number[];
   /** The working allocations on draining nodes. */
   readonly movable: number[];
-  /** The unhealthy allocations on draining nodes. Nothing is lost if they leave at once. */
+  /** The unhealthy or replaced allocations on draining nodes. Nothing is lost if they leave at once. */
   readonly broken: number[];
 }
 
 /**
  * Chooses the allocations of a service that may migrate now, so that each group lacks at most `max_parallel` healthy
- * allocations. More can follow once the replacements are healthy.
+ * allocations. More can follow once the replacements are healthy. Canaries and baselines are counted separately,
+ * because they cannot stand in for the regular allocations.
  */
 export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: number): number[] {
   const job = store.job(namespace, jobId);
   if (job?.type !== "service" || job.stop) return [];
-  const groups = new Map<string, GroupState>();
-  for (const group of job.taskGroups ?? [])
-    groups.set(group.name, { migrate: group.migrate, working: 0, down: 0, movableDown: [], movable: [], broken: [] });
-  for (const slot of store.allocations.ofJob(namespace, jobId)) {
-    const name = store.allocations.groupAt(slot);
-    const state = groups.get(name);
-    if (state && store.allocations.isLiveAt(slot)) count(store, slot, state, nowMs);
+  const slots = store.allocations.ofJob(namespace, jobId).filter((slot) => store.allocations.isLiveAt(slot));
+  const deployment = store.latestDeployment(namespace, jobId);
+  const trials = store.deploymentsOf(namespace, jobId).flatMap(({ taskGroups }) => Object.values(taskGroups ?? {}));
+  const canaries = new Set(trials.flatMap(({ promoted, placedCanaries }) => (promoted ? [] : (placedCanaries ?? []))));
+  const groups = new Map<string, Record<"regular" | "canary" | "baseline", GroupState>>();
+  for (const group of job.taskGroups ?? []) {
+    const trial = deployment && deploymentStateOf(deployment, group.name);
+    groups.set(group.name, {
+      regular: emptyState(group, group.count),
+      canary: emptyState(group, trial?.desiredCanaries ?? 0),
+      baseline: emptyState(group, trial?.desiredBaselines ?? 0),
+    });
   }
-  return (job.taskGroups ?? []).flatMap((group) => {
-    const { working, down, movableDown, movable, broken } = groups.get(group.name) as GroupState;
-    const room = working - (group.count - Math.max(1, group.migrate?.maxParallel ?? 1));
+  for (const slot of slots) {
+    const role = isBaselineAt(store, slot)
+      ? "baseline"
+      : canaries.has(store.allocations.idAt(slot))
+        ? "canary"
+        : "regular";
+    const state = groups.get(store.allocations.groupAt(slot))?.[role];
+    if (state) count(store, slot, state, nowMs);
+  }
+  const states = [...groups.values()].flatMap((roles) => Object.values(roles));
+  return states.flatMap(({ migrate, wanted, working, down, movableDown, movable, broken }) => {
+    const room = working - (wanted - Math.max(1, migrate?.maxParallel ?? 1));
     // Those that are down go first, but not all at once, because their other tasks may still serve requests.
     const first = movableDown.slice(0, Math.max(0, room + down));
     return [...broken, ...first, ...movable.slice(0, Math.max(0, room))];
   });
+}
+
+function emptyState({ migrate }: TaskGroup, wanted: number): GroupState {
+  return { migrate, wanted, working: 0, down: 0, movableDown: [], movable: [], broken: [] };
 }
 
 /**
@@ -98,13 +127,20 @@ function count(store: Store, slot: number, state: GroupState, nowMs: number): vo
   const { columns } = allocations;
   const isDraining = nodes.draining.has(columns.node.get(slot));
   if (isDraining && isMigrating(store, slot)) return;
+  if (columns.isReplaced.get(slot) === 1) {
+    if (isDraining) state.broken.push(slot);
+    return;
+  }
+  // An allocation on a silent node makes no room for others, but it must be able to leave if that node is drained.
+  const isAway = isOutOfReach(store, slot);
+  if (isAway && !isDraining) return;
   const health = allocations.healthAt(slot);
   const undecidedSinceMs = nowMs - (state.migrate?.healthyDeadlineNs ?? 0) / 1e6;
   // Nodes report no health for allocations that began under an earlier version of Drover, or whose health is set by
   // hand.
   const isTrusted = allocations.clientAt(slot) === "running" && columns.createTimeMs.get(slot) <= undecidedSinceMs;
   const wasHealthy = health === "healthy" || (health === "undecided" && isTrusted);
-  const isWorking = wasHealthy && worksFromMs(store, slot, state.migrate?.minHealthyTimeNs) <= nowMs;
+  const isWorking = wasHealthy && !isAway && worksFromMs(store, slot, state.migrate?.minHealthyTimeNs) <= nowMs;
   if (isWorking) state.working++;
   else if (wasHealthy) state.down++;
   if (!isDraining) return;
