@@ -9,6 +9,7 @@ import {
   isDeploymentOf,
   isEvaluationOver,
   isParent,
+  isSilent,
   type Job,
   type Node,
 } from "#core/model";
@@ -49,7 +50,7 @@ const ROWS_PER_STEP = 500;
 const NODE_EVALUATIONS_MAX = 10;
 /** `NODE_EVALUATIONS_MAX` does not apply to evaluations younger than this, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
-/** A node that is down has this long to report its lost sysbatch work, even if the collection is forced. */
+/** A silent node has this long to report its lost sysbatch work, even if the collection is forced. */
 const RESULT_WAIT_MS = 24 * 3_600_000;
 /** The maximum number of evaluations that a sysbatch job keeps only as the record of its work on removed nodes. */
 const DEPARTED_EVALUATIONS_MAX = 1_000;
@@ -200,14 +201,16 @@ function isEndAwaited(store: Store, slot: number, nowMs: number): boolean {
   return store.allocations.clientAt(slot) === "running" && !isNodeLost(store, slot);
 }
 
-/** Whether a node that is down may still finish lost sysbatch work. No other node can do that work in its place. */
+/** Whether a silent node may still finish lost sysbatch work. No other node can do that work in its place. */
 function isResultAwaited(store: Store, slot: number, nowMs: number): boolean {
   const { allocations, nodes } = store;
   const { type, namespace, id } = allocations.jobAt(slot);
   if (type !== "sysbatch" || allocations.clientAt(slot) !== "lost") return false;
   const node = nodes.at(allocations.columns.node.get(slot));
   const isWanted = store.job(namespace, id)?.stop === false;
-  return isWanted && node?.status === "down" && node.statusUpdatedAt * 1000 > nowMs - RESULT_WAIT_MS;
+  return (
+    isWanted && node !== undefined && isSilent(node.status) && node.statusUpdatedAt * 1000 > nowMs - RESULT_WAIT_MS
+  );
 }
 
 function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: number): boolean {
