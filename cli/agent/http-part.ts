@@ -2,6 +2,7 @@ import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
 import { err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { EventBroker } from "#core/events";
+import { isSilent } from "#core/model";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, Wakeups, YieldQueue } from "#server/http";
@@ -175,9 +176,9 @@ function clientsPort(
   timers: Timers,
 ): ClientsPort {
   const ownNodeId = (): string | undefined => client()?.node.id;
-  // A node that is down counts as disconnected, although its connection may take a while longer to break.
-  const isDown = (nodeId: string): boolean => server.consensus.store.nodes.get(nodeId)?.status === "down";
-  const isConnected = (nodeId: string): boolean => ownNodeId() === nodeId || (streams.holds(nodeId) && !isDown(nodeId));
+  // A silent node does not count as connected, although its connection may take a while longer to break.
+  const isAway = (nodeId: string): boolean => isSilent(server.consensus.store.nodes.get(nodeId)?.status ?? "ready");
+  const isConnected = (nodeId: string): boolean => ownNodeId() === nodeId || (streams.holds(nodeId) && !isAway(nodeId));
   return {
     ownNodeId,
     isConnected,
