@@ -1,6 +1,6 @@
 import type { Job } from "#core/model";
 import { groupOf, type Store } from "#core/store";
-import { holdsName, leftBehind } from "./reconcile.ts";
+import { holdsName, lacksReplacement, leftBehind } from "./reconcile.ts";
 import { isOnTrial, rolloutOf } from "./rollout.ts";
 
 /**
@@ -13,31 +13,31 @@ import { isOnTrial, rolloutOf } from "./rollout.ts";
 export function predecessorFinder(store: Store, nowMs: number): (job: Job, slot: number) => boolean {
   const needlessOfJob = new Map<Job, ReadonlySet<string>>();
   return (job, slot) => {
-    if (job.type !== "service" || leftBehind(store, [slot], undefined).length === 0) return false;
+    if (job.type !== "service" || !lacksReplacement(store, slot)) return false;
     const needless = needlessOfJob.get(job) ?? needlessPredecessors(store, job, nowMs);
     needlessOfJob.set(job, needless);
     return !needless.has(store.allocations.idAt(slot));
   };
 }
 
-/** Returns the ids of the allocations that were stopped to be replaced, but for which their group has no name left. */
+/** Returns the ids of the allocations that were stopped to be replaced, but that their group no longer needs. */
 function needlessPredecessors(store: Store, job: Job, nowMs: number): ReadonlySet<string> {
   const { allocations } = store;
   const slots = allocations.ofJob(job.namespace, job.id);
   const rollout = rolloutOf(store, job, slots, nowMs);
-  const held = new Map<string, Set<number>>();
+  const groups = new Map<string, number[]>();
   for (const slot of slots) {
-    if (!holdsName(store, job, slot) || isOnTrial(rollout, slot)) continue;
-    const group = allocations.groupAt(slot);
-    held.set(group, (held.get(group) ?? new Set<number>()).add(allocations.columns.nameIndex.get(slot)));
+    const members = groups.get(allocations.groupAt(slot)) ?? [];
+    groups.set(allocations.groupAt(slot), members);
+    members.push(slot);
   }
-  const vacancies = new Map<string, number>();
-  const needless = new Set<string>();
-  for (const slot of leftBehind(store, slots, undefined)) {
-    const group = allocations.groupAt(slot);
-    const vacant = vacancies.get(group) ?? (groupOf(job, group)?.count ?? 0) - (held.get(group)?.size ?? 0);
-    if (vacant > 0 && !isOnTrial(rollout, slot)) vacancies.set(group, vacant - 1);
-    else needless.add(allocations.idAt(slot));
+  const needless = new Set(slots.filter((slot) => lacksReplacement(store, slot)).map((slot) => allocations.idAt(slot)));
+  for (const [group, members] of groups) {
+    const holders = members.filter((slot) => holdsName(store, job, slot) && !isOnTrial(rollout, slot));
+    const held = new Set(holders.map((slot) => allocations.columns.nameIndex.get(slot)));
+    const vacant = Math.max(0, (groupOf(job, group)?.count ?? 0) - held.size);
+    for (const slot of leftBehind(store, job, members, rollout).slice(0, vacant))
+      needless.delete(allocations.idAt(slot));
   }
   return needless;
 }

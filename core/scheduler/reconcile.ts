@@ -1,5 +1,5 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import { type Store, worksFromMs } from "#core/store";
+import { groupOf, type Store, worksFromMs } from "#core/store";
 import { isFinishing, type Reunion, reunite, whereaboutsOf } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
 import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
@@ -8,7 +8,7 @@ import { Departures } from "./departures.ts";
 import type { Place } from "./placements.ts";
 import { type Delayed, findBroken, type Moment } from "./reschedule.ts";
 import type { Residence } from "./residence.ts";
-import { isOnTrial, type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
+import { hasRollout, isOnTrial, type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
 import { withoutPauses } from "./steps.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
 
@@ -80,7 +80,7 @@ export function reconcileGroup(
   const sorted = withoutPauses(moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf)));
   const used = new Set(staying.map((slot) => store.allocations.columns.nameIndex.get(slot)));
   const names = freeNames(Math.max(0, group.count - staying.length), used);
-  const left = names.length > moving.length ? leftBehind(store, slots, rollout) : [];
+  const left = names.length > moving.length ? leftBehind(store, job, slots, rollout) : [];
   const previous = [...moving, ...left].slice(0, names.length);
   const now = {
     here: staying,
@@ -159,20 +159,38 @@ const replacedLater: ReadonlySet<string> = new Set([
   reasons.rescheduled,
 ]);
 
-/**
- * Finds the allocations that were stopped to be replaced, or evicted by a more important job, but whose replacements
- * have found no room yet. The newest come first.
- */
-export function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | undefined): number[] {
+/** Whether an allocation was stopped to be replaced, or evicted by a more important job, and has no replacement. */
+export function lacksReplacement(store: Store, slot: number): boolean {
   const { allocations } = store;
-  const isLeft = (slot: number): boolean => {
-    const desired = allocations.desiredAt(slot);
-    if (allocations.columns.isReplaced.get(slot) === 1 || (rollout && isOnTrial(rollout, slot))) return false;
-    // A node reports an allocation as lost after stopping it because no server could be reached.
-    if (desired === "run") return allocations.clientAt(slot) === "lost";
-    return desired === "evict" || replacedLater.has(store.controlAt(slot).desiredDescription);
-  };
-  return slots.filter(isLeft).reverse();
+  const desired = allocations.desiredAt(slot);
+  if (allocations.columns.isReplaced.get(slot) === 1) return false;
+  // A node reports an allocation as lost after stopping it because no server could be reached.
+  if (desired === "run") return allocations.clientAt(slot) === "lost";
+  return desired === "evict" || replacedLater.has(store.controlAt(slot).desiredDescription);
+}
+
+/** Finds the allocations of one group whose replacements have found no room yet. The newest come first. */
+export function leftBehind(store: Store, job: Job, slots: readonly number[], rollout: Rollout | undefined): number[] {
+  const { allocations } = store;
+  const left = slots.filter((slot) => lacksReplacement(store, slot)).reverse();
+  if (!rollout || left[0] === undefined) return left;
+  const firstVersion = firstVersionInUse(store, job, allocations.groupAt(left[0]));
+  const isRetired = (slot: number): boolean =>
+    allocations.jobAt(slot).createIndex !== job.createIndex || allocations.jobAt(slot).version < firstVersion;
+  // Old instances survive a stop if the job is registered again before the scheduler has seen that stop.
+  const hasSurvivors = slots.some(
+    (slot) => isRetired(slot) && allocations.isLiveAt(slot) && holdsName(store, job, slot),
+  );
+  return left.filter((slot) => !isOnTrial(rollout, slot) && (hasSurvivors || !isRetired(slot)));
+}
+
+/** Returns the latest version that has retired all earlier ones, by stopping the group or by completing its rollout. */
+function firstVersionInUse(store: Store, { namespace, id }: Job, name: string): number {
+  const retiring = store.versionsOf(namespace, id).find((job) => {
+    const group = groupOf(job, name);
+    return job.stop || !group || group.count === 0 || (job.stable && hasRollout(job, group));
+  });
+  return retiring?.version ?? 0;
 }
 
 interface Missing {
