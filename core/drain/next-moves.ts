@@ -108,7 +108,7 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
   const states = [...groups.values()].flatMap((roles) => Object.values(roles));
   return states.flatMap(({ migrate, wanted, working, down, movableDown, movable, broken }) => {
     const room = working - (wanted - Math.max(1, migrate?.maxParallel ?? 1));
-    // Those that are down go first, but not all at once, because their other tasks may still serve requests.
+    // Allocations that are down move first, but not all at once, because their other tasks may still serve requests.
     const first = movableDown.slice(0, Math.max(0, room + down));
     return [...broken, ...first, ...movable.slice(0, Math.max(0, room))];
   });
