@@ -10,6 +10,9 @@ import {
   worksFromMs,
 } from "#core/store";
 
+/** The time beyond `healthy_deadline` for which a drain waits for a node to report the health of an allocation. */
+const VERDICT_GRACE_MS = 60_000;
+
 /** Says what must happen on a draining node now. */
 export type NodeStep =
   /** Nothing is left on the node that would have to move. */
@@ -59,6 +62,8 @@ function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
   return deadlineNs < 0 || (forceDeadlineMs > 0 && forceDeadlineMs <= nowMs);
 }
 
+type Role = "regular" | "canary" | "baseline";
+
 /** The facts that a drain needs about a group's regular allocations, its canaries or its baseline. */
 interface GroupState {
   readonly migrate: TaskGroup["migrate"];
@@ -87,7 +92,7 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
   const deployment = store.latestDeployment(namespace, jobId);
   const trials = store.deploymentsOf(namespace, jobId).flatMap(({ taskGroups }) => Object.values(taskGroups ?? {}));
   const canaries = new Set(trials.flatMap(({ promoted, placedCanaries }) => (promoted ? [] : (placedCanaries ?? []))));
-  const groups = new Map<string, Record<"regular" | "canary" | "baseline", GroupState>>();
+  const groups = new Map<string, Record<Role, GroupState>>();
   for (const group of job.taskGroups ?? []) {
     const trial = deployment && deploymentStateOf(deployment, group.name);
     groups.set(group.name, {
@@ -97,12 +102,7 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
     });
   }
   for (const slot of slots) {
-    const role = isBaselineAt(store, slot)
-      ? "baseline"
-      : canaries.has(store.allocations.idAt(slot))
-        ? "canary"
-        : "regular";
-    const state = groups.get(store.allocations.groupAt(slot))?.[role];
+    const state = groups.get(store.allocations.groupAt(slot))?.[roleOf(store, slot, canaries)];
     if (state) count(store, slot, state, nowMs);
   }
   const states = [...groups.values()].flatMap((roles) => Object.values(roles));
@@ -114,14 +114,29 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
   });
 }
 
+function roleOf(store: Store, slot: number, canaryIds: ReadonlySet<string>): Role {
+  if (isBaselineAt(store, slot)) return "baseline";
+  return canaryIds.has(store.allocations.idAt(slot)) ? "canary" : "regular";
+}
+
 function emptyState({ migrate }: TaskGroup, wanted: number): GroupState {
   return { migrate, wanted, working: 0, down: 0, movableDown: [], movable: [], broken: [] };
 }
 
 /**
- * Adds an allocation to the state of its group. A running allocation that is older than `healthy_deadline` counts
- * as healthy even without a health report.
+ * Whether a running allocation counts as healthy because its node will never judge it: its health is set by hand, or it
+ * began under an earlier version of Drover. A node reports an unhealthy allocation only after `healthy_deadline`, so
+ * the end of that deadline alone is not enough.
  */
+function isTrusted({ allocations }: Store, slot: number, { migrate }: GroupState, nowMs: number): boolean {
+  const { deployment, createTimeMs } = allocations.columns;
+  const isDeployed = allocations.deployments.at(deployment.get(slot)) !== "";
+  const update = isDeployed ? allocations.versionAt(slot).group.update : null;
+  if (allocations.clientAt(slot) !== "running" || (update && update.healthCheck !== "manual")) return false;
+  return createTimeMs.get(slot) + (migrate?.healthyDeadlineNs ?? 0) / 1e6 + VERDICT_GRACE_MS <= nowMs;
+}
+
+/** Adds an allocation to the state of its group. */
 function count(store: Store, slot: number, state: GroupState, nowMs: number): void {
   const { allocations, nodes } = store;
   const { columns } = allocations;
@@ -135,11 +150,7 @@ function count(store: Store, slot: number, state: GroupState, nowMs: number): vo
   const isAway = isOutOfReach(store, slot);
   if (isAway && !isDraining) return;
   const health = allocations.healthAt(slot);
-  const undecidedSinceMs = nowMs - (state.migrate?.healthyDeadlineNs ?? 0) / 1e6;
-  // Nodes report no health for allocations that began under an earlier version of Drover, or whose health is set by
-  // hand.
-  const isTrusted = allocations.clientAt(slot) === "running" && columns.createTimeMs.get(slot) <= undecidedSinceMs;
-  const wasHealthy = health === "healthy" || (health === "undecided" && isTrusted);
+  const wasHealthy = health === "healthy" || (health === "undecided" && isTrusted(store, slot, state, nowMs));
   const isWorking = wasHealthy && !isAway && worksFromMs(store, slot, state.migrate?.minHealthyTimeNs) <= nowMs;
   if (isWorking) state.working++;
   else if (wasHealthy) state.down++;
