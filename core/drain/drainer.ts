@@ -89,7 +89,8 @@ export class Drainer {
     const nodes = takeOldest(this.#nodes, (id) => allocationsToDrain(store, id));
     const completed = nodes.flatMap((id) => this.#lookAt(store, id, nowMs, leaving));
     for (const job of takeOldest(this.#jobs, ({ liveAllocations }) => liveAllocations))
-      for (const slot of movesOf(store, job, nowMs)) leaving.add(slot);
+      if (isBeingScheduled(store, job, nowMs)) this.#jobs.add(job);
+      else for (const slot of movesOf(store, job, nowMs)) leaving.add(slot);
     const commands = [...completed, ...this.#moves(store, leaving, nowMs)];
     this.#isWriting = commands.length > 0;
     return commands;
@@ -145,6 +146,16 @@ export class Drainer {
     const known = { nodeId, jobModifyIndex: job.jobModifyIndex };
     return newEvaluation(job, "node-drain", { id: uuidFrom(this.#random), nowMs }, known);
   }
+}
+
+/**
+ * Whether a plan for the job is about to be written. It may stop instances that still count as working, for example as
+ * the next step of a rollout or after a promotion, so a drain must not take others away at the same time.
+ */
+function isBeingScheduled(store: Store, { namespace, jobId }: JobCounts, nowMs: number): boolean {
+  return store
+    .openEvaluationsOf(namespace, jobId)
+    .some(({ status, waitUntilMs, waitNs }) => status === "pending" && waitUntilMs <= nowMs && waitNs === 0);
 }
 
 /** Removes and returns as many items as one tick may handle. The oldest items come first, so that none starves. */
