@@ -65,8 +65,9 @@ function runsAgain(store: Store, slot: number, details: Uint8Array): boolean {
 function getsMore(allocations: Store["allocations"], deployment: Deployment, group: string): boolean {
   const state = deploymentStateOf(deployment, group);
   if (!state || isCanarying(state)) return false;
-  // Subtract the allocations on disconnected nodes. In a system job they still count as placed, although `desiredTotal`
-  // leaves their nodes out.
+  // Allocations of a system job still count as placed if their node is disconnected, although `desiredTotal` leaves it
+  // out, and if their node has stopped them for lack of a server.
   const counts = allocations.countsOf(deployment.namespace, deployment.jobId)?.groups.get(group);
-  return state.placedAllocs - (counts?.of("run", "unknown") ?? 0) < state.desiredTotal;
+  const gone = counts ? counts.of("run", "unknown") + counts.of("run", "lost") : 0;
+  return state.placedAllocs - gone < state.desiredTotal;
 }
