@@ -101,10 +101,8 @@ function isPreferred(store: Store, original: number, replacement: number, option
   if (isFinishing(store, original)) return true;
   if (allocations.clientAt(replacement) === "failed" || whereaboutsOf(store, replacement, nowMs) !== "here")
     return true;
-  const isDown = (slot: number): boolean => worksFromMs(store, slot) === Infinity;
-  // A replacement that is still starting has shown neither that it works nor that it is broken.
-  if (allocations.clientAt(replacement) === "running" && isDown(original) !== isDown(replacement))
-    return isDown(replacement);
+  const better = betterOf(store, original, replacement);
+  if (better !== undefined) return better === original;
   switch (group.disconnect?.reconcile) {
     case "keep_original":
       return true;
@@ -115,6 +113,24 @@ function isPreferred(store: Store, original: number, replacement: number, option
     default:
       return scoreOf(store, original) >= scoreOf(store, replacement);
   }
+}
+
+/** Returns the one of two allocations that is more likely to keep serving requests, if they differ in that. */
+function betterOf(store: Store, original: number, replacement: number): number | undefined {
+  const { allocations } = store;
+  const without = (hasFlaw: (slot: number) => boolean): number | undefined => {
+    if (hasFlaw(original) === hasFlaw(replacement)) return undefined;
+    return hasFlaw(original) ? replacement : original;
+  };
+  // A replacement that is still starting has shown neither that it works nor that it is broken.
+  const hasStarted = allocations.clientAt(replacement) === "running";
+  const isJudged = allocations.healthAt(replacement) !== "undecided";
+  return (
+    without((slot) => isMigrating(store, slot)) ??
+    without((slot) => hasStarted && worksFromMs(store, slot) === Infinity) ??
+    without((slot) => allocations.healthAt(slot) === "unhealthy") ??
+    without((slot) => isJudged && allocations.healthAt(slot) !== "healthy")
+  );
 }
 
 /** Whether a batch allocation has done its work, and only tasks such as its poststop tasks are left. */
