@@ -50,11 +50,19 @@ export function findBroken(
   return { now, later };
 }
 
-/** Whether the allocation belongs to a failed or paused deployment. Such allocations are not rescheduled. */
-function isHeld({ allocations }: Store, slot: number, rollout: Rollout | undefined): boolean {
-  const status = rollout?.deployment?.status;
-  if (status !== "failed" && status !== "paused") return false;
-  return allocations.columns.deployment.get(slot) === rollout?.number;
+/**
+ * Whether a failed or paused deployment keeps an allocation from being rescheduled. That applies only to allocations
+ * that the deployment has started, and not to those that break after its end. Otherwise a service would shrink with
+ * every crash, for as long as nobody changes the job.
+ */
+function isHeld(store: Store, slot: number, rollout: Rollout | undefined): boolean {
+  const { columns } = store.allocations;
+  const deployment = rollout?.deployment;
+  if (deployment?.status !== "failed" && deployment?.status !== "paused") return false;
+  if (columns.deployment.get(slot) !== rollout?.number || columns.createIndex.get(slot) < deployment.createIndex)
+    return false;
+  const verdictIndex = store.controlAt(slot).deploymentStatus?.modifyIndex ?? 0;
+  return deployment.status === "paused" || verdictIndex <= deployment.modifyIndex;
 }
 
 /** Returns the evaluation that was created to replace a broken allocation. */
