@@ -23,7 +23,7 @@ export interface SystemPace {
   readonly mayGrow: boolean;
   /** The version that nodes without an allocation get while the rollout is held back. */
   readonly earlierVersion: Job | undefined;
-  /** The canaries of a failed rollout, whose nodes return to `earlierVersion`. */
+  /** The canaries of a failed rollout and of those before it, whose nodes return to `earlierVersion`. */
   readonly withdrawn: readonly number[];
   /** The number of allocations that belong to the deployment and count towards its total. */
   readonly members: number;
@@ -91,6 +91,7 @@ export function systemPaceOf(subject: Subject, now: Standing): SystemPace {
     return { ...unlimited, members: members.length, replaceable, nextStepMs };
   }
   const earlierVersion = earlierVersionOf(subject, now.due);
+  const abandoned = now.due.filter((slot) => rollout.canaries.has(slot) && allocations.desiredAt(slot) === "run");
   const isReachable = (slot: number): boolean => candidates.has(allocations.columns.node.get(slot));
   return {
     replaceable: isOver || isPaused ? 0 : Math.max(0, canaries - placed.length),
@@ -98,7 +99,7 @@ export function systemPaceOf(subject: Subject, now: Standing): SystemPace {
     isProceeding: false,
     mayGrow: !isPaused || earlierVersion !== undefined,
     earlierVersion,
-    withdrawn: isOver && earlierVersion ? placed.filter(isReachable) : [],
+    withdrawn: isOver && earlierVersion ? [...placed, ...abandoned].filter(isReachable) : [],
     members: members.length,
   };
 }
@@ -119,13 +120,15 @@ function remainingCanaries(state: DeploymentState | undefined, nodes: number): n
 /**
  * Returns the version to run while the rollout is held back. It is one that the old allocations run, preferably a
  * stable one. If all of them were replaced or their nodes are away, it is the latest version that reached every node,
- * or else the latest that was healthy on any node. A group that this version did not run has nothing to return to.
+ * or else the latest that was healthy on any node. Unpromoted canaries do not count.
+ * A group that this version did not run has nothing to return to.
  */
-function earlierVersionOf({ store, job, group, slots }: Subject, old: readonly number[]): Job | undefined {
+function earlierVersionOf({ store, job, group, slots, rollout }: Subject, old: readonly number[]): Job | undefined {
   const { allocations } = store;
   const earlier = store.versionsOf(job.namespace, job.id).filter(({ version, stop }) => version < job.version && !stop);
   const runBy = (some: readonly number[]): Job[] => {
-    const numbers = new Set(some.map((slot) => allocations.jobAt(slot).version));
+    const regular = some.filter((slot) => !rollout?.canaries.has(slot));
+    const numbers = new Set(regular.map((slot) => allocations.jobAt(slot).version));
     return earlier.filter(({ version }) => numbers.has(version));
   };
   const running = runBy(old);

@@ -57,7 +57,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const isStranded = here.length > 0 && misplaced.size === here.length && vacant.length + interrupted.length === 0;
   // An ineligible node gets no new allocation, so it keeps the old one until it is eligible again.
   const outdated = changed.filter((slot) => (misplaced.has(slot) ? isStranded : candidates.has(nodeOf(slot))));
-  const due = [...interrupted, ...worstFirst(store, outdated, moment.nowMs)];
+  const due = [...interrupted, ...inReplacementOrder(input, outdated)];
   yield;
   const pace = systemPaceOf(input, { current, away, inPlace, due });
   yield;
@@ -65,6 +65,9 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
   const refilled = [...interrupted.slice(pace.replaceable), ...pace.withdrawn].map(placeOf);
   const leaving = new Map(stop.map(({ slot }) => [nodeOf(slot), slot]));
+  const empty = vacant.map((node) => ({ node, previous: leaving.get(node) }));
+  // If too few old allocations are left to become canaries, for example after a reboot, empty nodes get them.
+  const fresh = empty.splice(0, pace.canaries > 0 ? pace.replaceable - due.length : 0);
   const stopped = [...unneeded, ...pace.withdrawn];
   return {
     group,
@@ -80,12 +83,18 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
     resumed: [],
     desiredCanaries: pace.canaries,
     pace,
-    missing: pace.mayGrow ? [...refilled, ...vacant.map((node) => ({ node, previous: leaving.get(node) }))] : [],
-    steps: due.slice(0, pace.replaceable).map(placeOf),
+    missing: pace.mayGrow ? [...refilled, ...empty] : [],
+    steps: [...due.slice(0, pace.replaceable).map(placeOf), ...fresh],
     waiting: due.slice(interrupted.length + destructive.length),
     isStranded,
     total: pace.members + inPlace.length + due.length + vacant.length,
   };
+}
+
+/** The canaries of earlier rollouts go first. Otherwise each new version would leave more nodes with an unpromoted one. */
+function inReplacementOrder({ store, moment, rollout }: SystemGroup, slots: readonly number[]): number[] {
+  const rankOf = (slot: number): number => (rollout?.canaries.has(slot) ? 0 : 1);
+  return worstFirst(store, slots, moment.nowMs).sort((left, right) => rankOf(left) - rankOf(right));
 }
 
 /**
