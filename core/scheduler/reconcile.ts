@@ -70,11 +70,11 @@ export function reconcileGroup(
   const regular = kept.filter((slot) => !isCanary(slot));
   const moving = regular.filter((slot) => departures.leaves(slot));
   const there = regular.filter((slot) => !departures.leaves(slot)).toSorted(byNameAndVersion(store));
-  const duplicates = rollout ? duplicatesIn(store, there) : new Set<number>();
-  const here = duplicates.size === 0 ? there : there.filter((slot) => !duplicates.has(slot));
+  const nameless = new Set([...(rollout ? duplicatesIn(store, there) : []), ...scaledAway(store, group, there)]);
+  const here = nameless.size === 0 ? there : there.filter((slot) => !nameless.has(slot));
   const staying = here.slice(0, group.count);
   // A service job also stops surplus allocations that have failed, or they would still appear to belong to the job.
-  const surplus = [...duplicates, ...here.slice(group.count)].filter(
+  const surplus = [...nameless, ...here.slice(group.count)].filter(
     (slot) => rollout || store.allocations.isLiveAt(slot),
   );
   const sorted = withoutPauses(moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf)));
@@ -150,6 +150,17 @@ function duplicatesIn({ allocations: { columns } }: Store, ordered: readonly num
     if (next !== undefined && columns.nameIndex.get(next) === columns.nameIndex.get(slot)) duplicates.add(slot);
   }
   return duplicates;
+}
+
+/**
+ * Finds the allocations whose indexes a lower count has removed. They cannot stand in for a missing allocation with a
+ * lower index, because the index selects volumes and the share of the work.
+ */
+function scaledAway({ allocations }: Store, { count }: TaskGroup, slots: readonly number[]): number[] {
+  return slots.filter((slot) => {
+    const nameIndex = allocations.columns.nameIndex.get(slot);
+    return nameIndex >= count && nameIndex < allocations.versionAt(slot).group.count;
+  });
 }
 
 const replacedLater: ReadonlySet<string> = new Set([

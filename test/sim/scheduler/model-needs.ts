@@ -46,7 +46,8 @@ function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAllo
   const remaining = allocs
     .filter((alloc) => !leaves(alloc) && !isPast(alloc))
     .sort((one, other) => one.nameIndex - other.nameIndex);
-  const [wanted, surplus] = [remaining.slice(0, group.count), remaining.slice(group.count)];
+  const wanted = remaining.filter(({ nameIndex }) => nameIndex < group.count).slice(0, group.count);
+  const surplus = remaining.filter((alloc) => !wanted.includes(alloc));
   // Surplus allocations of a batch job are not stopped if they have ended, because they record the work that is done.
   needs.stop.push(...allocs.filter(leaves), ...surplus.filter((alloc) => job.type === "service" || isRunning(alloc)));
   for (let nameIndex = 0; wanted.length + needs.missing.length < group.count; nameIndex++)
