@@ -328,13 +328,15 @@ export function holdsName({ allocations }: Store, job: Job, slot: number): boole
   return client !== "complete" || job.type === "batch";
 }
 
-/** The version counts before the age, because an old instance may have been replaced after its canary was placed. */
+/** Version and health count before age, because an old instance may have been replaced after its canary was placed. */
 function byNameAndVersion({ allocations }: Store): (left: number, right: number) => number {
   const { columns } = allocations;
+  const healthOf = (slot: number): number => Number(allocations.healthAt(slot) === "healthy");
   return (left, right) =>
     columns.nameIndex.get(left) - columns.nameIndex.get(right) ||
     allocations.jobAt(left).createIndex - allocations.jobAt(right).createIndex ||
     allocations.jobAt(left).version - allocations.jobAt(right).version ||
+    healthOf(left) - healthOf(right) ||
     columns.createIndex.get(left) - columns.createIndex.get(right);
 }
 
