@@ -1,6 +1,7 @@
 import type { Job, TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import type { Departures } from "./departures.ts";
+import { freeNames, ownNamesFirst } from "./names.ts";
 import type { Place } from "./placements.ts";
 import { isOnTrial, type Pace, type Rollout } from "./rollout.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
@@ -46,7 +47,11 @@ export function planCanaries(store: Store, kept: readonly number[], situation: S
     const names = staying.filter((slot) => members.has(slot)).map((slot) => columns.nameIndex.get(slot));
     const missing = Math.max(0, count - names.length);
     const free = freeNames(pace.mayStartCanaries ? missing : Math.min(missing, previous.length), new Set(names), first);
-    return free.map((nameIndex, at) => ({ nameIndex, previous: previous[at], ...(job && { job }) }));
+    return ownNamesFirst(store, free, previous).map((nameIndex, at) => ({
+      nameIndex,
+      previous: previous[at],
+      ...(job && { job }),
+    }));
   };
   return {
     place: [
@@ -58,11 +63,4 @@ export function planCanaries(store: Store, kept: readonly number[], situation: S
     moving,
     isWanted,
   };
-}
-
-/** Returns the lowest name indexes that are not in use. */
-export function freeNames(count: number, used: ReadonlySet<number>, first = 0): number[] {
-  const names: number[] = [];
-  for (let index = first; names.length < count; index++) if (!used.has(index)) names.push(index);
-  return names;
 }

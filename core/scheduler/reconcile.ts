@@ -1,10 +1,11 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import { groupOf, type Store, worksFromMs } from "#core/store";
-import { isFinishing, type Reunion, reunite, whereaboutsOf } from "./absence.ts";
+import { groupOf, isOutOfReach, type Store, worksFromMs } from "#core/store";
+import { type Reunion, reunite } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
-import { freeNames, noCanaries, planCanaries } from "./canaries.ts";
+import { noCanaries, planCanaries } from "./canaries.ts";
 import { type UpdateKind, updateKind } from "./changes.ts";
 import { Departures } from "./departures.ts";
+import { freeNames, ownNamesFirst } from "./names.ts";
 import type { Place } from "./placements.ts";
 import { type Delayed, findBroken, type Moment } from "./reschedule.ts";
 import type { Residence } from "./residence.ts";
@@ -240,25 +241,6 @@ function fillNames(
   return { place, replaceable };
 }
 
-/**
- * Orders the names so that the allocations in `previous` are replaced under their own names, if these are among
- * `names`.
- */
-function ownNamesFirst(
-  { allocations: { columns } }: Store,
-  names: readonly number[],
-  previous: readonly number[],
-): readonly number[] {
-  if (previous.length === 0) return names;
-  const left = new Set(names);
-  const own = previous.map((slot) => {
-    const name = columns.nameIndex.get(slot);
-    return left.delete(name) ? name : undefined;
-  });
-  const others = [...left].values();
-  return names.map((_, at) => own[at] ?? (others.next().value as number));
-}
-
 /** Whether new allocations can still run this version of a job. They cannot if the job was purged. */
 function isStored(store: Store, { namespace, id, version, createIndex }: Job): boolean {
   return store.jobVersion(namespace, id, version)?.createIndex === createIndex;
@@ -271,7 +253,7 @@ export function worstFirst(store: Store, slots: readonly number[], nowMs: number
   const rankOf = (slot: number): number => {
     if (!allocations.isLiveAt(slot)) return ranks.ended;
     const fromMs = worksFromMs(store, slot, allocations.versionAt(slot).group.update?.minHealthyTimeNs);
-    if (fromMs === Infinity) return ranks.down;
+    if (fromMs === Infinity || isOutOfReach(store, slot)) return ranks.down;
     return Math.min(ranks[allocations.healthAt(slot)], fromMs > nowMs ? ranks.restarted : ranks.healthy);
   };
   const ranked = slots.map((slot) => ({ slot, rank: rankOf(slot) }));
@@ -297,7 +279,7 @@ function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone
 
 /**
  * Gives the names that would get a new allocation back to stopped allocations that turn out to have done their work.
- * This happens if the node reported too late, and the replacement has found no room or was lost too.
+ * This happens if the node reported too late, and the replacement has found no room or has to leave its node too.
  */
 function withFinishedWork(
   store: Store,
@@ -310,9 +292,8 @@ function withFinishedWork(
   if (finished.length === 0) return holders;
   const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
   const byName = new Map(finished.map((slot) => [nameOf(slot), slot]));
-  for (const slot of holders)
-    if (!allocations.isLiveAt(slot) || whereaboutsOf(store, slot, nowMs) !== "lost" || isFinishing(store, slot))
-      byName.delete(nameOf(slot));
+  const departures = new Departures(store, { now: new Set(), later: [] }, nowMs);
+  for (const slot of holders) if (!departures.leaves(slot)) byName.delete(nameOf(slot));
   return [...holders, ...byName.values()];
 }
 
