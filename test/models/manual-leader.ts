@@ -1,6 +1,7 @@
 import { err, type Logger, ok, Prng, type Result } from "#core/base";
 import { type Command, encodeCommand, type Outcome, StateMachine } from "#core/fsm";
 import type { Evaluation } from "#core/model";
+import type { Decision } from "#core/scheduler";
 import { Store } from "#core/store";
 import { Leader, type LeaderOptions, type NodeChange, nodeEvaluations, SilenceWitness } from "#server/leader";
 import { NodeChanges, Nodes } from "#server/nodes";
@@ -40,6 +41,9 @@ export class ManualLeader {
   plans: "applied" | "held" | "refused" = "applied";
   /** The time for which the leader is told that its log has kept a write waiting. */
   writeWaitMs = 0;
+  /** Checks a plan while the state is still the one from which it was made. */
+  onPlan: (decision: Decision) => void = (decision) => soundPlan(this.store, decision);
+  onPropose: (command: Command) => void = () => {};
   readonly #machine = new StateMachine(new Store());
   readonly #applier: PlanApplier;
   readonly #workers: readonly Worker[];
@@ -97,6 +101,7 @@ export class ManualLeader {
 
   propose(command: Command): Promise<Result<{ readonly index: number; readonly outcome: Outcome }>> {
     this.commands.push(command);
+    this.onPropose(command);
     const isPlan = ["planResult", "evaluationUpdate", "nodeStatusUpdate", "nodeDeregister"].includes(command.name);
     if (!isPlan || this.plans === "applied") return Promise.resolve(this.#apply(command));
     const refusal = err("no_leader", "No cluster leader");
@@ -107,11 +112,11 @@ export class ManualLeader {
   }
 
   /**
-   * Submits a plan. It is checked with `soundPlan` only if the state has not changed since the worker began to make it.
+   * Submits a plan. It is passed to `onPlan` only if the state has not changed since the worker began to make it.
    */
   #submit(plan: Parameters<PlanApplier["submit"]>[0]): ReturnType<PlanApplier["submit"]> {
     const isCurrent = plan.snapshotIndex === this.store.lastIndex;
-    if (isCurrent) soundPlan(this.store, plan.decision);
+    if (isCurrent) this.onPlan(plan.decision);
     return this.#applier.submit(plan);
   }
 

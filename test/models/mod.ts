@@ -4,7 +4,7 @@
  */
 export { applyAll, type LogBook, logBook } from "./log-book.ts";
 export { attachQuota, putQuota, sizedJob } from "./quotas.ts";
-export { PlanFault } from "./plan-checker.ts";
+export { PlanFault, planFaults } from "./plan-checker.ts";
 export { type RegionBook, regionBook } from "./region-book.ts";
 export { type Fate, RolloutWorld } from "./rollout-world.ts";
 export { ManualLeader } from "./manual-leader.ts";

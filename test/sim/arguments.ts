@@ -34,6 +34,7 @@ export const usage = `usage: npm run sim                          a short tour
        npm run sim -- progressive-regions    progressive deployments through three regions (default 2000 seeds)
        npm run sim -- autoscaler [--seeds N] load curves for the autoscaler (default 10000)
        npm run sim -- deployment [options]   rollouts of job versions (default 50000 seeds)
+       npm run sim -- operations [options]   rollouts, drains and lost nodes at the same time (default 5000 seeds)
        npm run sim -- scheduler [options]    the scheduler against a slow model (default 200000 seeds)
        npm run sim:long                      every history of a small cluster
 
@@ -69,6 +70,7 @@ const commands = [
   "progressive-regions",
   "autoscaler",
   "deployment",
+  "operations",
   "scheduler",
   "exhaustive",
 ] as const;
@@ -78,6 +80,7 @@ const defaultSeeds = new Map([
   ["progressive-regions", 2_000],
   ["autoscaler", 10_000],
   ["deployment", 50_000],
+  ["operations", 5_000],
   ["scheduler", 200_000],
 ]);
 const profiles = ["plain", "membership", "disk", "all"] as const;

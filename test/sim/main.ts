@@ -93,6 +93,7 @@ async function simulate(args: SimArguments): Promise<number> {
     return (await import("./region-command.ts")).runRegions(args, output);
   if (args.command === "log") return runLog();
   if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
+  if (args.command === "operations") return (await import("./operations-command.ts")).runOperations(args, output);
   if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);
   if (args.command === "progressive" || args.command === "progressive-regions") return runProgressive(args);
   if (args.command === "autoscaler") return (await import("./autoscaler/curves.ts")).runCurves(args, output);
