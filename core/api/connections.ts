@@ -3,22 +3,31 @@ import { CallerQuota } from "./caller-quota.ts";
 
 /** The maximum number of connections beyond the limit that are accepted just to tell the caller why it is refused. */
 const TOLD_MAX = 16;
+/** Further connections for addresses that have few, so that an operator gets in while a few addresses hold the rest. */
+const PORT_RESERVE = { each: 8, all: 512 };
 
 /** The part of a socket that is needed to count connections. */
 export interface CallerSocket {
   readonly remoteAddress?: string | undefined;
+  /** Only a TCP connection has this. Tunnels and the sockets of tasks do not take up room on the port. */
+  readonly localPort?: number | undefined;
   destroy(): unknown;
   on(event: "close", listener: () => void): unknown;
 }
 
 /** Counts the open connections from each address and refuses those beyond a limit. */
 export class Connections {
+  /** The number of connections that the listener must accept, including the reserve. */
+  readonly listenerMax: number;
+  readonly #portQuota: CallerQuota;
   readonly #quota: CallerQuota;
   readonly #max: number;
   readonly #refused = new WeakSet<CallerSocket>();
 
-  /** If `max` is 0, there is no limit. */
-  constructor(max: number) {
+  /** `max` is the limit of one address, or 0 if there is none. `portMax` is that of all addresses together. */
+  constructor(max: number, portMax: number) {
+    this.listenerMax = portMax + PORT_RESERVE.all;
+    this.#portQuota = new CallerQuota(portMax, portMax, PORT_RESERVE);
     this.#max = max === 0 ? Number.POSITIVE_INFINITY : max;
     this.#quota = new CallerQuota(this.#max + TOLD_MAX);
   }
@@ -28,6 +37,9 @@ export class Connections {
     if (!this.#quota.take(caller)) return void socket.destroy();
     if (this.#quota.held(caller) > this.#max) this.#refused.add(socket);
     socket.on("close", () => this.#quota.release(caller));
+    if (socket.localPort === undefined) return;
+    if (this.#portQuota.take(caller)) socket.on("close", () => this.#portQuota.release(caller));
+    else socket.destroy();
   }
 
   /** Returns the reason to refuse every request on this connection, or undefined if it is within the limit. */

@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { createServer, get } from "node:http";
 import { type AddressInfo, connect } from "node:net";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { orThrow } from "#core/base";
 import { ClientHttp } from "./client-http.ts";
 
 /** Answers with the names of the headers that reached it. */
@@ -80,4 +81,20 @@ it.each(["channel", "%63hannel?a=b"])("refuses the WebSocket /v1/agent/%s if the
 it("names bind_addr if the machine does not have the address", async () => {
   const listening = await createAgent().listen("192.0.2.1", 0);
   expect(listening).toMatchObject({ failure: { hint: expect.stringContaining("bind_addr") as string } });
+});
+
+// Only Linux has more than one loopback address by default.
+it.runIf(process.platform === "linux")("answers a new address while others hold all that they can", async () => {
+  const crowded = createAgent();
+  onTestFinished(() => crowded.close());
+  const port = orThrow(await crowded.listen("127.0.0.1", 0));
+  const isAnswered = (localAddress: string): Promise<boolean> =>
+    new Promise((resolve) => {
+      const socket = connect({ host: "127.0.0.1", port, localAddress }).on("error", () => undefined);
+      socket.on("data", () => resolve(true)).on("close", () => resolve(false));
+      socket.write("GET /v1/agent/health HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    });
+  let held = 0;
+  while (await isAnswered(`127.0.0.${2 + (held % 6)}`)) held++;
+  expect([held, await isAnswered("127.0.0.1")]).toEqual([1024, true]);
 });

@@ -64,8 +64,8 @@ export class ClientHttp {
     this.#server = createProxyServer((request, response) => this.#answer(request, response));
     // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
     this.#server.maxHeadersCount = 0;
-    this.#server.maxConnections = CONNECTIONS_MAX;
-    this.#connections = new Connections(ports.connectionsPerAddress);
+    this.#connections = new Connections(ports.connectionsPerAddress, CONNECTIONS_MAX);
+    this.#server.maxConnections = this.#connections.listenerMax;
     this.#server.on("connection", (socket) => this.#connections.opened(socket));
     this.#server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head));
   }

@@ -86,7 +86,7 @@ export class HttpServer {
 
   constructor(ports: HttpPorts) {
     this.#ports = ports;
-    this.#connections = new Connections(ports.connectionsPerAddress);
+    this.#connections = new Connections(ports.connectionsPerAddress, CONNECTIONS_MAX);
     this.#bodies = new Bodies(ports.timers);
     this.#guard = new Guard(ports);
     this.#everywhere = new Everywhere(ports, this.#guard);
@@ -133,7 +133,7 @@ export class HttpServer {
     });
     // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
     server.maxHeadersCount = 0;
-    server.maxConnections = CONNECTIONS_MAX;
+    server.maxConnections = this.#connections.listenerMax;
     server.on("connection", (socket) => this.#connections.opened(socket));
     server.on("connection", (socket) => this.#ports.observer?.connected(socket));
     server.on("request", (incoming, response) => this.#enqueue(incoming, response));
