@@ -169,7 +169,7 @@ export function healthOf(server: ServerPart, client: ClientNode | undefined): Re
 }
 
 /** Returns the port through which the API sends requests to nodes, either in this process or over RPC. */
-function clientsPort(
+export function clientsPort(
   server: ServerPart,
   streams: NodeStreams,
   client: () => ClientNode | undefined,
