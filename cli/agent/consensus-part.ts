@@ -161,7 +161,19 @@ function consensusOf(
   const logger = machine.logger.child("raft");
   const timing = timingOf(server.raft_multiplier ?? 1);
   const limits = { ...defaultLimits, trailingEntries: server.raft_trailing_logs ?? defaultLimits.trailingEntries };
-  const raft = new Raft({ id: identity.serverId, timing, random: machine.random, ...limits }, recovered);
+  const loggedReasons = new Set<string>();
+  const reportImpossible = (from: string, reason: string): void => {
+    const hint = "check whether that server runs on a copied or damaged data directory";
+    logger.log(loggedReasons.has(reason) ? "debug" : "error", `a message was dropped, because ${reason}`, {
+      from,
+      hint,
+    });
+    loggedReasons.add(reason);
+  };
+  const raft = new Raft(
+    { id: identity.serverId, timing, random: machine.random, reportImpossible, ...limits },
+    recovered,
+  );
   const state = new StateMachine(store);
   const replication = new Replication({ send, folder: snapshots, replaceStore: (next) => state.replace(next), logger });
   const ports = { ...machine, logger, log, snapshots, replication, freeze: persist, afterInput: slices.add };

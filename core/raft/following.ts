@@ -34,7 +34,7 @@ export function handleAppendRequest(server: Server, request: AppendRequest): voi
  * Whether this server has the entry that precedes those of the request. Entries up to the commit index match without a
  * comparison, even if they are no longer in this server's log, because every leader has the same ones (paper §5.4).
  */
-function isPreviousKnown(server: Server, request: AppendRequest): boolean {
+export function isPreviousKnown(server: Server, request: AppendRequest): boolean {
   return (
     request.previousIndex <= server.commitIndex || server.log.termAt(request.previousIndex) === request.previousTerm
   );
@@ -59,7 +59,7 @@ function refuse(server: Server, request: AppendRequest): void {
 }
 
 /** Returns the entries of the request from the first one that is absent here or has another term (paper §5.3). */
-function entriesMissing(server: Server, { runs }: AppendRequest): readonly EntryRun[] {
+export function entriesMissing(server: Server, { runs }: AppendRequest): readonly EntryRun[] {
   for (const [position, run] of runs.entries())
     for (let index = Math.max(run.firstIndex, server.commitIndex + 1); index <= lastIndexOf(run); index++)
       if (server.log.termAt(index) !== run.term) return [sliceRun(run, index), ...runs.slice(position + 1)];

@@ -56,6 +56,11 @@ export interface RaftOptions {
   readonly inflightMin: number;
   readonly inflightMax: number;
   readonly snapshotChunkBytes: number;
+  /**
+   * Is called when a message is dropped because no correct server can have sent it. Simulations leave this out, so that
+   * such a message fails an assertion.
+   */
+  readonly reportImpossible?: (from: ServerId, reason: string) => void;
   /** Lets a simulation force rare code paths. It is absent in production. */
   readonly buggify?: Buggify;
 }

@@ -1,6 +1,7 @@
 import { assert, unreachable } from "#core/base";
 import { handleTimeoutNow, handleVoteRequest, handleVoteResponse } from "./election.ts";
 import { handleAppendRequest, handleHeartbeat } from "./following.ts";
+import { whyImpossible } from "./impossible.ts";
 import type { Leadership } from "./leadership.ts";
 import { handleHeartbeatResponse, handleSnapshotResponse } from "./leading.ts";
 import type {
@@ -17,9 +18,15 @@ import { becomeFollower } from "./roles.ts";
 import type { Server } from "./server.ts";
 import { handleSnapshotChunk } from "./snapshot-receiving.ts";
 
-/** Handles a message from another server. Messages that are addressed to someone else are dropped. */
+/** Handles a message from another server. Messages that are impossible or addressed to someone else are dropped. */
 export function receive(server: Server, message: Message): void {
   if (message.to !== server.id) return;
+  const reason = whyImpossible(server, message);
+  if (reason !== undefined) {
+    const { reportImpossible } = server.options;
+    assert(reportImpossible !== undefined, `a message from ${message.from} is impossible, because ${reason}`);
+    return reportImpossible(message.from, reason);
+  }
   switch (message.type) {
     case "vote-request":
       return handleVoteRequest(server, message);
@@ -51,7 +58,6 @@ function receiveFromLeader(server: Server, message: FromLeader): void {
     const { id: from, term } = server;
     return server.sendAfterHardState({ type: "heartbeat-response", from, to: message.from, term, round: 0 });
   }
-  assert(server.role !== "leader" || message.term > server.term, "one leader per term (paper §5.2, election safety)");
   if (message.term > server.term || server.role !== "follower" || server.leader !== message.from)
     becomeFollower(server, message.term, message.from);
   server.heardMs = server.nowMs;

@@ -1,4 +1,3 @@
-import { assert } from "#core/base";
 import { commitTo } from "./commit.ts";
 import { ENTRY_OVERHEAD_BYTES, type RaftEntryKind } from "./entry.ts";
 import { entryCount, packData, runBytes } from "./entry-run.ts";
@@ -89,7 +88,6 @@ export function handleAppendResponse(server: Server, leadership: Leadership, res
 }
 
 function handleAccepted(server: Server, leadership: Leadership, progress: Progress, response: AppendResponse): void {
-  assert(response.matchIndex <= server.log.lastIndex, "a follower matches no further than its leader's log");
   progress.accepted(response.sequence, response.matchIndex, server.nowMs);
   advanceCommit(server, leadership);
   if (server.leadership !== leadership) return;
