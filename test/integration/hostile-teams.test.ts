@@ -1,5 +1,6 @@
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -81,4 +82,21 @@ function pipelined(path: string, count: number): Promise<number> {
 test.concurrent("one connection cannot pipeline many blocking queries", async () => {
   expect(await pipelined("/v1/namespaces", 17)).toBe(17);
   expect(await pipelined("/v1/namespaces?index=999999&wait=2s", 18)).toBe(0);
+});
+
+test.runIf(process.platform === "linux")("a caller with expensive filters does not hold up another", async () => {
+  const filter = encodeURIComponent(Array(49).fill('Name matches "a{1000}"').join(" or "));
+  const port = Number(new URL(agent.address).port);
+  const open = (localAddress: string): Socket => connect({ host: "127.0.0.1", port, localAddress });
+  const ask = (socket: Socket, path: string): Promise<unknown> => {
+    socket.write(`GET /v1/${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    return once(socket, "data");
+  };
+  const [other, flood] = [open("127.0.0.1"), Array.from({ length: 190 }, () => open("127.0.0.2"))];
+  await Promise.all([other, ...flood].map((socket) => ask(socket, "regions")));
+  let answered = 0;
+  for (const socket of flood) void ask(socket, `node/pools?prefix=none&filter=${filter}`).then(() => answered++);
+  await ask(other, "regions");
+  for (const socket of [other, ...flood]) socket.destroy();
+  expect(answered).toBeLessThan(120);
 });

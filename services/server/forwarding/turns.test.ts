@@ -17,3 +17,20 @@ test("a burst of requests is spread over several turns, in the order of arrival"
   later.shift()?.();
   expect(later).toEqual([]);
 });
+
+test("slow work ends a turn early, and a caller with much of it does not hold up another", () => {
+  const later: (() => void)[] = [];
+  let nowMs = 0;
+  const turns = new Turns((run) => later.push(run), { nowMs: () => nowMs });
+  let begun = "";
+  for (const caller of "aaaaaaab")
+    turns.add(() => {
+      begun += caller;
+      nowMs += 6;
+    }, caller);
+  for (const run of later) {
+    begun += " ";
+    run();
+  }
+  expect(begun.trim()).toBe("aa ab aa aa");
+});

@@ -6,6 +6,8 @@ import { type Reply, text } from "./reply.ts";
 /** The maximum total size of the bodies that are being received, for one caller and for all callers together. */
 const CALLER_BYTES_MAX = 16 * 1024 * 1024;
 const TOTAL_BYTES_MAX = 128 * 1024 * 1024;
+/** Every connection may buffer this much anyway, so a waiting body needs quota only for the rest. */
+const BUFFERED_BYTES = 64 * 1024;
 /** A body must arrive completely within this time. */
 const BODY_MS = 30_000;
 
@@ -18,6 +20,12 @@ export class Bodies {
 
   constructor(timers: Timers) {
     this.#timers = timers;
+  }
+
+  /** Counts a complete body that has to wait. Returns the function that releases it, or the answer that refuses it. */
+  hold(caller: string, length: number): (() => void) | Reply {
+    const bytes = Math.max(0, length - BUFFERED_BYTES);
+    return this.#quota.take(caller, bytes) ? () => this.#quota.release(caller, bytes) : tooManyBodies();
   }
 
   /** Returns the complete body, or the answer that refuses it. The rest of a refused body is discarded. */
@@ -40,8 +48,7 @@ export class Bodies {
         // The last chunk needs no quota, because it completes the body. A body that arrives in one chunk therefore gets
         // through even while slow ones use up the quota.
         if (bytes + chunk.length === declared) return body.append(chunk);
-        if (!this.#quota.take(caller, chunk.length))
-          return finish(text("this server is receiving too many request bodies; try again in a second", 429));
+        if (!this.#quota.take(caller, chunk.length)) return finish(tooManyBodies());
         bytes += chunk.length;
         body.append(chunk);
       };
@@ -85,6 +92,10 @@ export function hasBody(incoming: IncomingMessage): boolean {
 
 function declaredBytes({ headers }: IncomingMessage): number {
   return Number(headers["content-length"] ?? 0);
+}
+
+function tooManyBodies(): Reply {
+  return text("this server is receiving too many request bodies; try again in a second", 429);
 }
 
 function tooLarge(bytesMax: number): Reply {

@@ -146,13 +146,13 @@ class Wait implements Cancellable {
   #wake(): void {
     this.#leave?.();
     this.#leave = undefined;
-    this.#lookAgain().catch((error: unknown) => this.#finish(Promise.reject(error)));
+    this.#ports.wakeups.inTurn(this.#request, this.#query.isSameForAll ?? false, (audience) => {
+      this.#lookAgain(audience).catch((error: unknown) => this.#finish(Promise.reject(error)));
+    });
   }
 
-  async #lookAgain(): Promise<void> {
+  async #lookAgain(audience: Audience): Promise<void> {
     const [query, request, ports] = [this.#query, this.#request, this.#ports];
-    // A query is woken while an entry is being applied. This also defers its work until that has finished.
-    const audience = await ports.wakeups.turnOf(request, query.isSameForAll);
     const found = findVisible(query, request, ports);
     if (!found.ok) return this.#finish(failed(found.failure));
     if (!this.#isOver && !isNewTo(request, found.value)) return this.#park();

@@ -51,6 +51,8 @@ import { WebSockets } from "./websockets.ts";
 const CONNECTIONS_MAX = 16_384;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
+/** A larger body waits for a turn before it is decoded. */
+const SMALL_BODY_BYTES = 4096;
 const NO_ENDPOINT = "no endpoint has this path; /v1/openapi.json lists the endpoints of this agent";
 const INTERNAL = failure("internal", "internal error: see the agent's log");
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
@@ -82,6 +84,8 @@ export class HttpServer {
   readonly #webSockets = new WebSockets();
   readonly #pipelining = new Pipelining();
   readonly #turns = new Turns(setImmediate);
+  /** Limits the steps whose cost the caller chooses. They follow an `await`, so `#turns` could not measure them. */
+  readonly #costlyTurns = new Turns(setImmediate, { countMax: Infinity, nowMs: () => performance.now() });
   #isCurrent = false;
 
   constructor(ports: HttpPorts) {
@@ -173,17 +177,54 @@ export class HttpServer {
     const body = hasBody(incoming) ? await this.#readBody(target.endpoint, incoming) : NO_BODY;
     const isBlocking = Number(parametersOf(url.search).get("index")) > 0;
     const observed = this.#ports.observer?.began(target.endpoint, incoming, response, isBlocking);
-    const request = "kind" in body ? body : this.#read(target, url, body, exchange);
-    if ("kind" in request) return this.#deliver(request, exchange, observed);
-    const credentials = credentialsOf(incoming.headers);
+    if ("kind" in body) return this.#deliver(body, exchange, observed);
+    const begin = async (): Promise<void> => {
+      const request = this.#read(target, url, body, exchange);
+      return "kind" in request ? this.#deliver(request, exchange, observed) : this.#handle(request, exchange, observed);
+    };
+    if (body.length <= SMALL_BODY_BYTES) return begin();
+    this.#inTurn(body, exchange, observed, begin);
+  }
+
+  async #handle(request: ApiRequest, exchange: Exchange, observed: ObservedRequest | undefined): Promise<void> {
+    const credentials = credentialsOf(exchange.incoming.headers);
     const early = await this.#prepare(request, credentials, exchange);
     if (early === "forwarded") return;
-    // The handler is not awaited, because this function would then stay in memory for as long as a query blocks.
+    if (early) return this.#deliver(early, exchange, observed);
+    this.#inTurn(request.bodyBytes, exchange, observed, (hasTermEnded) => {
+      if (hasTermEnded) return this.#handle(request, exchange, observed);
+      // The handler is not awaited, because a suspended function would stay in memory for as long as a query blocks.
+      const answered = Promise.resolve(this.#guard.answer(request, credentials, exchange.response));
+      return answered.then((answer) => this.#deliver(answer, exchange, observed));
+    });
+  }
+
+  /** Runs a costly step when there is time for it, and tells it whether this server has stopped leading meanwhile. */
+  #inTurn(
+    body: Uint8Array,
+    exchange: Exchange,
+    observed: ObservedRequest | undefined,
+    step: (hasTermEnded: boolean) => Promise<void>,
+  ): void {
     const fail = (error: unknown): void => this.#fail(error, exchange.response);
-    Promise.resolve(early ?? this.#guard.answer(request, credentials, response)).then(
-      (answer) => this.#deliver(answer, exchange, observed).catch(fail),
-      fail,
-    );
+    let hasTermEnded = false;
+    const run = (): void => {
+      try {
+        step(hasTermEnded).catch(fail);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    if (!this.#costlyTurns.isFull) return this.#costlyTurns.add(run);
+    const { socket } = exchange.incoming;
+    const release = this.#bodies.hold(callerOf(socket), body.length);
+    if ("kind" in release) return void this.#deliver(release, exchange, observed).catch(fail);
+    const forgetTerm = this.#ports.route.atEndOfTerm(() => (hasTermEnded = true));
+    this.#costlyTurns.add(() => {
+      release();
+      forgetTerm();
+      if (!socket.destroyed) run();
+    }, callerOf(socket));
   }
 
   async #deliver(answer: Answer, exchange: Exchange, observed: ObservedRequest | undefined): Promise<void> {

@@ -17,6 +17,7 @@ import { Wakeups } from "./wakeups.ts";
 /** Runs blocking queries, and counts how often an answer is encoded. Each answer contains that count. */
 class Readers {
   encodings = 0;
+  encodingMs = 0;
   failingEncoding = 0;
   throwingEncoding = 0;
   readonly cancellation = new Cancellation();
@@ -37,6 +38,7 @@ class Readers {
 
   ask(search = "", caller: Caller = uncheckedCaller, isSameForAll = false): Promise<Reply> {
     const json = () => {
+      if (this.encodingMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, this.encodingMs);
       if (++this.encodings === this.throwingEncoding) throw new Error("a fault");
       return this.encodings === this.failingEncoding ? err("cancelled", "gone") : ok(String(this.encodings));
     };
@@ -70,6 +72,15 @@ describe("the blocking queries that one write wakes", () => {
     const options = { pretty: false, gzip: true, extraHeaders: {}, yieldQueue: new YieldQueue() };
     const sent = await Promise.all(replies.map(async (reply) => (await respond(await reply, options)).body));
     expect([readers.encodings, new Set(sent).size]).toEqual([1, 1]);
+  });
+
+  test("take several turns if they are few but slow", async () => {
+    const readers = Object.assign(new Readers(), { encodingMs: 11 });
+    const replies = ["?a", "?b", "?c", "?d"].map((search) => readers.ask(search));
+    readers.write();
+    await new Promise(setImmediate);
+    expect(readers.encodings).toBeLessThan(3);
+    await Promise.all(replies);
   });
 
   test.each([

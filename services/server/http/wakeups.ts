@@ -19,18 +19,21 @@ const TIMING = /(?:^\??|&)(?:index|wait)=[^&]*/g;
  * ask the same question share one encoded answer.
  */
 export class Wakeups {
-  readonly #turns = new Turns(setImmediate);
+  readonly #turns = new Turns(setImmediate, { nowMs: () => performance.now() });
   readonly #audiences = new Map<string, Audience>();
 
-  /** Resolves when it is the turn of the request. With `isSameForAll`, different callers share their answers too. */
-  async turnOf(request: ApiRequest, isSameForAll = false): Promise<Audience> {
+  /** Calls `look` in the turn of the request. With `isSameForAll`, different callers share their answers too. */
+  inTurn(request: ApiRequest, isSameForAll: boolean, look: (audience: Audience) => void): void {
     const key = questionOf(request, isSameForAll);
     const audience = this.#audiences.get(key) ?? { waiting: 0 };
     this.#audiences.set(key, audience);
     audience.waiting++;
-    await new Promise<void>((resolve) => this.#turns.add(resolve));
-    if (--audience.waiting === 0) this.#audiences.delete(key);
-    return audience;
+    const begin = (): void => {
+      if (--audience.waiting === 0) this.#audiences.delete(key);
+      look(audience);
+    };
+    // A query is woken while an entry is being applied, so its work must wait until that has finished.
+    queueMicrotask(() => this.#turns.add(begin, request.address));
   }
 }
 
