@@ -4,14 +4,23 @@ const TINY_PIECE_BYTES = 256;
 const TINY_PIECES_MAX = 2048;
 /** The maximum number of requests that one connection may deliver in one turn of the event loop. */
 const REQUESTS_MAX = 32;
+/**
+ * Many connections could each stay below their own limit. So whatever they deliver beyond the `usual` number counts
+ * against a limit for `all`. Once that is reached, they may deliver only the usual number for the rest of the turn.
+ */
+const SHARED_TINY_PIECES = { usual: 16, all: 16_384 };
+const SHARED_REQUESTS = { usual: 1, all: 512 };
 /** The code of the error that ends a connection with too many tiny pieces. */
 export const TOO_MANY_PIECES = "TOO_MANY_PIECES";
+/** A socket emits this event if it was closed while it still delivered requests or chunks. */
+export const FLOOD_EVENT = "flood";
 
 /** The part of a socket of Node's HTTP server that is used here. */
 interface ParsedSocket {
   readonly destroyed: boolean;
   readonly parser?: { onIncoming: () => number } | null;
   emit(event: "error", error: Error): unknown;
+  emit(event: typeof FLOOD_EVENT): unknown;
   removeAllListeners(event: "data"): unknown;
   destroy(): unknown;
 }
@@ -32,14 +41,20 @@ export function refusingFloods<T extends { readonly prototype: Message }>(
   message: T,
   nextTurn: (run: () => void) => void,
 ): T {
-  const [countPiece, countRequest] = [counterOfTurn(nextTurn), counterOfTurn(nextTurn)];
+  const admitsPiece = limitOfTurn(TINY_PIECES_MAX, SHARED_TINY_PIECES, nextTurn);
+  const admitsRequest = limitOfTurn(REQUESTS_MAX, SHARED_REQUESTS, nextTurn);
   const { push } = message.prototype;
   Object.assign(message.prototype, {
     push(this: Message, piece: Uint8Array | null): boolean {
       const { socket } = this;
+      if (socket.destroyed) {
+        // The end of the body is dropped too, so that nobody takes the rest for a complete body.
+        stopParsing(socket);
+        return true;
+      }
       if (piece === null) {
-        if (countRequest(socket) > REQUESTS_MAX) socket.destroy();
-      } else if (piece.length < TINY_PIECE_BYTES && countPiece(socket) === TINY_PIECES_MAX + 1)
+        if (!admitsRequest(socket)) socket.destroy();
+      } else if (piece.length < TINY_PIECE_BYTES && !admitsPiece(socket))
         socket.emit("error", Object.assign(new Error("too many tiny chunks"), { code: TOO_MANY_PIECES }));
       if (socket.destroyed) stopParsing(socket);
       return push.call(this, piece);
@@ -52,15 +67,23 @@ export function refusingFloods<T extends { readonly prototype: Message }>(
   return message;
 }
 
-/** Returns a function that says how often it has been called for a socket in this turn of the event loop. */
-function counterOfTurn(nextTurn: (run: () => void) => void): (socket: ParsedSocket) => number {
+/** Returns a function that counts one delivery of a socket, and says whether it is within the limits of this turn. */
+function limitOfTurn(
+  each: number,
+  { usual, all }: { readonly usual: number; readonly all: number },
+  nextTurn: (run: () => void) => void,
+): (socket: ParsedSocket) => boolean {
   let counts: Map<ParsedSocket, number> | undefined;
+  let unusual = 0;
   return (socket) => {
-    if (!counts) nextTurn(() => (counts = undefined));
-    counts ??= new Map();
+    if (!counts) {
+      counts = new Map();
+      unusual = 0;
+      nextTurn(() => (counts = undefined));
+    }
     const count = (counts.get(socket) ?? 0) + 1;
     counts.set(socket, count);
-    return count;
+    return count <= usual || (count <= each && ++unusual <= all);
   };
 }
 
@@ -72,4 +95,5 @@ function stopParsing(socket: ParsedSocket): void {
   if (!socket.parser || socket.parser.onIncoming === rejectRequest) return;
   socket.parser.onIncoming = rejectRequest;
   socket.removeAllListeners("data");
+  socket.emit(FLOOD_EVENT);
 }

@@ -33,6 +33,7 @@ export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failur
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
 export { refusingFloods, TOO_MANY_PIECES } from "./floods.ts";
+export { FloodThrottle } from "./throttle.ts";
 export { httpTimeouts } from "./http-timeouts.ts";
 export { Pipelining } from "./pipelining.ts";
 export type { MetricsAnswer } from "./metrics.ts";

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, get } from "node:http";
-import { type AddressInfo, connect } from "node:net";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { orThrow } from "#core/base";
 import { ClientHttp } from "./client-http.ts";
@@ -97,4 +97,18 @@ it.runIf(process.platform === "linux")("answers a new address while others hold 
   let held = 0;
   while (await isAnswered(`127.0.0.${2 + (held % 6)}`)) held++;
   expect([held, await isAnswered("127.0.0.1")]).toEqual([1024, true]);
+});
+
+it("reads the floods of one address in separate turns, and still answers its other connections", async () => {
+  const request = "GET /v1/agent/health HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  const open = () => connect(port, "127.0.0.1").on("error", () => undefined);
+  const ask = (socket: Socket) => new Promise((resolve) => socket.once("data", resolve).write(request));
+  const [innocent, floods] = [open(), Array.from({ length: 50 }, open)];
+  await Promise.all([innocent, ...floods].map(ask));
+  for (const socket of floods) socket.write(request.repeat(100));
+  const answered = ask(innocent);
+  let turns = 0;
+  for (; floods.some((socket) => !socket.destroyed); turns++) await new Promise(setImmediate);
+  expect(turns).toBeGreaterThan(25);
+  expect(String(await answered)).toContain("200 OK");
 });

@@ -7,17 +7,25 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { forwardedHeaders, httpTimeouts, Pipelining, refusingFloods, upgradingOnlyWebSockets } from "#core/api";
+import {
+  FloodThrottle,
+  forwardedHeaders,
+  httpTimeouts,
+  Pipelining,
+  refusingFloods,
+  upgradingOnlyWebSockets,
+} from "#core/api";
 
 export function createProxyServer(answer: (request: IncomingMessage, response: ServerResponse) => void): Server {
   const pipelining = new Pipelining();
+  const throttle = new FloodThrottle(setImmediate);
   return createServer(
     {
       IncomingMessage: refusingFloods(upgradingOnlyWebSockets(class extends IncomingMessage {}), setImmediate),
       ...httpTimeouts,
     },
     (request, response) => pipelining.inTurn(request.socket, response, () => answer(request, response)),
-  );
+  ).on("connection", (socket) => throttle.opened(socket));
 }
 
 /** Sends one request over `socket`, and passes its response back. */

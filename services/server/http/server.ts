@@ -12,6 +12,7 @@ import {
   CSI_SECRETS_HEADER,
   type EndpointName,
   endpoints,
+  FloodThrottle,
   httpTimeouts,
   isDiagnosis,
   offersCors,
@@ -138,6 +139,8 @@ export class HttpServer {
     // By default, Node silently drops headers after the first thousand, which could hide `Origin` from the checks.
     server.maxHeadersCount = 0;
     server.maxConnections = this.#connections.listenerMax;
+    const throttle = new FloodThrottle(setImmediate);
+    server.on("connection", (socket) => throttle.opened(socket));
     server.on("connection", (socket) => this.#connections.opened(socket));
     server.on("connection", (socket) => this.#ports.observer?.connected(socket));
     server.on("request", (incoming, response) => this.#enqueue(incoming, response));

@@ -47,8 +47,8 @@ describe.each([
     expect(await countParsed(send, `GET / HTTP/1.1\r\n${headers}\r\n`.repeat(4000))).toBe(33);
   });
 
-  test("of tiny chunks is not parsed beyond the current piece", async () => {
+  test("of tiny chunks is not kept beyond the limit", async () => {
     const head = "PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
-    expect(await countParsed(send, head + "1\r\nx\r\n".repeat(200_000))).toBeLessThan(20_000);
+    expect(await countParsed(send, head + "1\r\nx\r\n".repeat(200_000))).toBeLessThan(2100);
   });
 });
