@@ -39,29 +39,37 @@ test("the monitor does not claim that lost allocations have stopped", async () =
   const nodes = [empty(Node, { drainStrategy: empty(DrainStrategy) }), empty(Node)];
   const allocs = (["running", "lost"] as const).map((clientStatus) => empty(Allocation, { id: "a", clientStatus }));
   const context = {
-    io: { out: (text: string) => written.push(text) },
+    io: { out: (text: string) => written.push(text), err: () => undefined },
     signal: new AbortController().signal,
     nowMs: () => 0,
     sleep: () => Promise.resolve(),
     api: { read: () => Promise.resolve(ok(nodes.shift())), list: () => Promise.resolve(ok([allocs.shift()])) },
   };
-  await monitorDrain(context as unknown as Context, "n");
+  expect(await monitorDrain(context as unknown as Context, "n")).toBe(1);
   expect(written.join("")).toContain("its tasks may still run");
   expect(written.join("")).not.toContain("have stopped");
 });
 
-test("the monitor does not claim that tasks have stopped on a node that was down before the drain", async () => {
-  const written: string[] = [];
-  const context = {
-    io: { out: (text: string) => written.push(text) },
-    signal: new AbortController().signal,
-    nowMs: () => 0,
-    api: {
-      read: () => Promise.resolve(ok(empty(Node, { status: "down" }))),
-      list: () => Promise.resolve(ok([empty(Allocation, { id: "a", clientStatus: "lost" })])),
-    },
-  };
-  await monitorDrain(context as unknown as Context, "n", "drain strategy set");
-  expect(written.join("")).toContain("its tasks may still run");
-  expect(written.join("")).not.toContain("have stopped");
-});
+test.each([
+  ["drover", "down", 1, "lost"],
+  ["drover", "disconnected", 1, "unknown"],
+  ["nomad", "down", 0, "lost"],
+] as const)(
+  "%s warns of tasks on a node that was %s before the drain, and exits with %i",
+  async (program, status, code, clientStatus) => {
+    const written: string[] = [];
+    const context = {
+      program,
+      io: { out: (text: string) => written.push(text), err: () => undefined },
+      signal: new AbortController().signal,
+      nowMs: () => 0,
+      api: {
+        read: () => Promise.resolve(ok(empty(Node, { status }))),
+        list: () => Promise.resolve(ok([empty(Allocation, { id: "a", clientStatus })])),
+      },
+    };
+    expect(await monitorDrain(context as unknown as Context, "n", "drain strategy set")).toBe(code);
+    expect(written.join("")).toContain("its tasks may still run");
+    expect(written.join("")).not.toContain("have stopped");
+  },
+);

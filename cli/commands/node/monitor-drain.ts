@@ -1,7 +1,7 @@
-import { product } from "#core/base";
+import { product, shortId } from "#core/base";
 import { Allocation, type ClientStatus, hasEnded, isSilent, Node } from "#core/model";
 import { timestamp } from "#cli/render";
-import { type Context, fail, untilAnswered } from "#cli/shell";
+import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 
 const POLL_MS = 1000;
 /**
@@ -101,11 +101,17 @@ class DrainMonitor {
     }
     const statuses = Array.from(this.#seen.values(), ({ clientStatus }) => clientStatus);
     const node = JSON.stringify(this.#nodeId);
-    if (isSilent(status) || statuses.includes("lost"))
-      this.#line(`The contact with node ${node} was lost, so its tasks may still run`);
+    const mayStillRun = isSilent(status) || statuses.includes("lost");
+    if (mayStillRun) this.#line(`The contact with node ${node} was lost, so its tasks may still run`);
     else if (statuses.every(hasEnded)) this.#line(`All allocations on node ${node} have stopped`);
     this.#line(`Drain complete for node ${this.#nodeId}`);
-    return 0;
+    if (!mayStillRun) return 0;
+    hint(
+      this.#context,
+      `the node stops its tasks when it reaches a server again; see \`drover node status ${shortId(this.#nodeId)}\``,
+    );
+    // Scripts that were written for Nomad expect a complete drain to succeed.
+    return this.#context.program === product.compatibleName ? 0 : 1;
   }
 
   #line(text: string): void {
