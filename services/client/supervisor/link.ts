@@ -331,7 +331,8 @@ export class SupervisorLink {
    * runs, it is asked to exit.
    */
   async #reach(): Promise<Conversation | undefined> {
-    const socket = isPrivate(dirname(this.#places.socket)) ? await open(this.#places.socket) : undefined;
+    const opened = isPrivate(dirname(this.#places.socket)) ? await open(this.#places.socket) : undefined;
+    const socket = opened ?? this.#spawned?.takeConnection();
     if (socket === undefined) return undefined;
     const reader = new FrameReader();
     const hello = await greet(socket, reader, this.#options.timers);

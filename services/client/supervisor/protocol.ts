@@ -108,7 +108,7 @@ export interface Hello {
   readonly runs: number;
 }
 
-export function encodeFrame(message: RequestFrame | Answer | Event): Buffer {
+export function encodeFrame(message: RequestFrame | Answer | Event | Invitation): Buffer {
   const body = Buffer.from(JSON.stringify(message), "utf8");
   const frame = Buffer.allocUnsafe(4 + body.length);
   frame.writeUInt32BE(body.length, 0);
@@ -143,4 +143,12 @@ function parse(body: Buffer): Result<unknown> {
   } catch (cause) {
     return err("corrupt", "a frame is not JSON", { cause: cause as Error });
   }
+}
+
+/** The file descriptor that connects a supervisor to the agent that has started it. It needs no file on any disk. */
+export const INHERITED_CONNECTION = 3;
+
+/** A supervisor that cannot create its socket sends this on the inherited connection, and then awaits the greeting there. */
+interface Invitation {
+  readonly event: "invitation";
 }

@@ -150,7 +150,12 @@ export class Run {
     run.#record = { ...run.#record, shell };
     if (readNumber(places.shell) === undefined && !(shell && isSame(shell))) {
       // The last supervisor died before it started the shell. The agent will request the run again.
-      run.forget();
+      try {
+        run.forget();
+      } catch (error) {
+        // A read-only disk must not keep the supervisor from taking over the other runs.
+        return err("io", failureOf(error).message);
+      }
       return err("cancelled", `run ${runId} was never started`);
     }
     run.#takeOver();
@@ -418,7 +423,9 @@ function lostRecord(runId: string): RunRecord {
 
 function unknownExit(boot: string): RunExit {
   const isReboot = boot !== bootId();
-  const cause = isReboot ? "the machine was restarted" : "the shell that watched the task was killed";
+  const cause = isReboot
+    ? "the machine was restarted"
+    : "the shell that watched the task was killed or could not write to the disk";
   return { code: -1, signal: 0, isReboot, unknownCause: `${cause}, and the exit status of the task is lost` };
 }
 

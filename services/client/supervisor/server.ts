@@ -1,5 +1,6 @@
+import { once } from "node:events";
 import { existsSync, type FSWatcher, mkdirSync, rmSync, watch } from "node:fs";
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, type Server, Socket } from "node:net";
 import { dirname } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { assert, err, failureOf, ok, product, type Result } from "#core/base";
@@ -13,6 +14,7 @@ import {
   type Event,
   FrameReader,
   type Hello,
+  INHERITED_CONNECTION,
   PROTOCOL_OLDEST,
   PROTOCOL_VERSION,
   type RequestFrame,
@@ -69,6 +71,8 @@ export class Supervisor implements RunWatcher {
     this.#tools = { mkfifo: tool("mkfifo"), sleep: tool("sleep"), mover };
     this.#server = createServer((socket) => this.#accept(socket));
     this.#server.maxConnections = CONNECTIONS_MAX;
+    // A connection that cannot be accepted must not end the process that holds the pipes.
+    this.#server.on("error", () => {});
   }
 
   /** First takes over existing runs, because their tasks may be waiting for a reader, and then accepts connections. */
@@ -80,12 +84,25 @@ export class Supervisor implements RunWatcher {
     this.#watchRuns();
     this.#replacementChecks = [this.#places.runs, dirname(this.#places.directory)].map(replacementCheck);
     this.#ticking = setInterval(() => this.#tick(), CHECK_EVERY_MS);
-    rmSync(this.#places.socket, { force: true });
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject);
-      this.#server.listen(this.#places.socket, resolve);
-    });
+    const listening = await this.#listen();
+    if (!listening.ok) {
+      process.stderr.write(`only the current agent can reach this supervisor: ${listening.failure.message}\n`);
+      const inherited = new Socket({ fd: INHERITED_CONNECTION });
+      this.#accept(inherited);
+      inherited.write(encodeFrame({ event: "invitation" }));
+    }
     this.#recordIdentity();
+  }
+
+  /** Creates the socket, which fails while the disk is read-only. */
+  async #listen(): Promise<Result<void>> {
+    try {
+      rmSync(this.#places.socket, { force: true });
+      await once(this.#server.listen(this.#places.socket), "listening");
+      return ok(undefined);
+    } catch (error) {
+      return err("io", failureOf(error).message);
+    }
   }
 
   /** Watches the folder of the runs. If the system has no watches left, the regular checks notice the end of tasks. */
@@ -139,6 +156,7 @@ export class Supervisor implements RunWatcher {
     if (this.#connections.size === 0 && this.#replacementChecks.some((isReplaced) => isReplaced()))
       return void this.#giveWay();
     this.#checkSome();
+    if (!this.#server.listening) void this.#listen();
     if (!this.#isIdentityRecorded) this.#recordIdentity();
     const isIdle = this.#runs.size + this.#starting.size + this.#connections.size === 0;
     if (this.#isUseless()) this.#retire();

@@ -1,8 +1,10 @@
 import { spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, statSync, truncateSync } from "node:fs";
+import type { Socket } from "node:net";
 import { isSame, type ProcessIdentity, sendSignal } from "#client/process";
 import { readChecked } from "#client/state";
 import type { SupervisorPlaces } from "./places.ts";
+import { INHERITED_CONNECTION } from "./protocol.ts";
 
 const LOG_BYTES_MAX = 1024 * 1024;
 const SIGKILL = 9;
@@ -10,6 +12,8 @@ const SIGKILL = 9;
 /** A supervisor that this agent has started. It may have exited since. */
 export interface SpawnedSupervisor {
   readonly hasEnded: boolean;
+  /** Returns the inherited connection, once, if the supervisor has asked for it to be used. */
+  takeConnection(): Socket | undefined;
   kill(): void;
 }
 
@@ -24,8 +28,12 @@ export function spawnSupervisor(entry: string, places: SupervisorPlaces): Spawne
     detached: true,
     cwd: "/",
     env: { PATH: process.env["PATH"] ?? "/usr/local/bin:/usr/bin:/bin" },
-    stdio: ["ignore", log, log],
+    stdio: ["ignore", log, log, "pipe"],
   });
+  // Node sets up no streams if it has run out of file descriptors.
+  const inherited = child.pid === undefined ? undefined : (child.stdio[INHERITED_CONNECTION] as Socket);
+  inherited?.unref().on("error", () => inherited.destroy());
+  let isTaken = false;
   let hasEnded = false;
   const end = (): void => {
     hasEnded = true;
@@ -33,22 +41,32 @@ export function spawnSupervisor(entry: string, places: SupervisorPlaces): Spawne
   child.once("error", end);
   child.once("exit", end);
   child.unref();
-  closeSync(log);
+  if (log !== "ignore") closeSync(log);
   return {
     get hasEnded() {
       return hasEnded;
+    },
+    takeConnection() {
+      if (isTaken || !inherited?.writable || inherited.readableLength === 0) return undefined;
+      isTaken = true;
+      return inherited.ref();
     },
     kill: () => void child.kill("SIGKILL"),
   };
 }
 
-function openLog(path: string): number {
+function openLog(path: string): number | "ignore" {
   try {
     if (statSync(path).size > LOG_BYTES_MAX) truncateSync(path);
   } catch {
     // There is no log file yet.
   }
-  return openSync(path, "a", 0o600);
+  try {
+    return openSync(path, "a", 0o600);
+  } catch {
+    // Tasks need a supervisor even if the disk is read-only.
+    return "ignore";
+  }
 }
 
 /** Kills the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */

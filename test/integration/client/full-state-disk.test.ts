@@ -1,12 +1,14 @@
-/** These tests stop and restart a client whose state directory is on a full disk. */
+/** These tests stop and restart a client whose state directory is on a full or read-only disk. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { TaskGroup } from "#core/model";
 import { type ClientNode, stopTasks } from "#client/node";
-import type { ProcessIdentity } from "#client/process";
+import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { supervisorPlaces } from "#client/supervisor";
 import {
   allocationOf,
@@ -154,4 +156,31 @@ test.runIf(isRoot)("a node that restarts on a full disk registers with room for 
   servers.nodes.length = 0;
   client = await startClient({ config, link: servers, logger });
   expect((await eventually("a registration", () => servers.nodes[0])).nodeResources?.disk.diskMb).toBe(300);
+});
+
+test.runIf(isRoot)("a task can be stopped after its supervisor has died on a read-only disk", async () => {
+  // The last output does not fit into the pipe, so the task ends in time only if somebody reads it.
+  const script = `trap "seq 50000; echo stopped >>${folder}/runs; exit" INT; echo $$ >>${folder}/runs; sleep 90 & wait`;
+  const alloc = allocationOf(ID, jobOf("web", "service", [shellTask("main", script)]));
+  const { self, log, socket } = supervisorPlaces(join(disk, "state/supervisor"));
+  const supervisor = () => JSON.parse(readFileSync(self, "utf8").split("\n")[1] as string) as ProcessIdentity;
+  await start();
+  // A disk cannot be made read-only while a file on it is open for writing.
+  mkdirSync(dirname(log), { recursive: true, mode: 0o700 });
+  symlinkSync("/dev/null", log);
+  servers.place(alloc);
+  await reached("running");
+  const task = await eventually("it runs", () => existsSync(join(folder, "runs")) && identify(Number(lines()[0])));
+  rmSync(log);
+  await eventually("the disk is read-only", () => spawnSync("mount", ["-o", "remount,ro", disk]).status === 0);
+  try {
+    process.kill(supervisor().pid, "SIGKILL");
+    servers.place({ ...alloc, desiredStatus: "stop" });
+    await reached("complete");
+    expect([isSame(task), lines()[1]]).toEqual([false, "stopped"]);
+  } finally {
+    execFileSync("mount", ["-o", "remount,rw", disk]);
+  }
+  await eventually("the supervisor has recorded its identity", () => isSame(supervisor()));
+  await vi.waitFor(() => once(createConnection(socket).end(), "close"));
 });
