@@ -7,6 +7,7 @@ import { linuxKernel } from "./kernel.ts";
 import type { Mover } from "./pipe.ts";
 import { supervisorPlaces } from "./places.ts";
 import { Readiness } from "./readiness.ts";
+import { SUPERVISOR_TITLE } from "./search.ts";
 import { Supervisor } from "./server.ts";
 
 const directory = process.argv[2];
@@ -18,7 +19,7 @@ closeInherited();
 const places = supervisorPlaces(directory);
 process.umask(0o022);
 process.chdir("/");
-process.title = "drover-supervisor";
+process.title = SUPERVISOR_TITLE;
 // The log may be on a full disk. A failed write must not end the process that holds the pipes.
 process.stderr.on("error", () => {});
 for (const signal of ["SIGHUP", "SIGINT", "SIGPIPE"] as const) process.on(signal, () => {});

@@ -4,8 +4,9 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { constants, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { identify, type ProcessIdentity, processStat } from "#client/process";
+import { constants, readFileSync } from "node:fs";
+import { type ProcessIdentity, processStat } from "#client/process";
+import { findOwnProcesses } from "./search.ts";
 import { systemError } from "./system-error.ts";
 
 interface Shell {
@@ -40,19 +41,12 @@ export const forkShell: StartShell = async ({ args, cwd, env, ended }) => {
 
 /** Searches /proc for the shell that was started for the run whose files begin with `base`. */
 export function findShell(base: string): ProcessIdentity | undefined {
-  const pids = existsSync("/proc/self/cmdline") ? readdirSync("/proc").map(Number).filter(Boolean) : [];
-  const found = pids.find((pid) => isShellOf(pid, base));
-  return found === undefined ? undefined : identify(found);
+  // A child that the shell has just forked has the same arguments, but does not lead the process group.
+  return findOwnProcesses((pid) => processStat(pid)?.group === pid && argumentsOf(pid).includes(`\0${base}\0`))[0];
 }
 
-function isShellOf(pid: number, base: string): boolean {
-  try {
-    const isOwn = statSync(`/proc/${pid}`).uid === process.geteuid?.();
-    // A child that the shell has just forked has the same arguments, but does not lead the process group.
-    return isOwn && readFileSync(`/proc/${pid}/cmdline`).includes(`\0${base}\0`) && processStat(pid)?.group === pid;
-  } catch {
-    return false;
-  }
+function argumentsOf(pid: number): string {
+  return readFileSync(`/proc/${pid}/cmdline`, "utf8");
 }
 
 /**

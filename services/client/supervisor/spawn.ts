@@ -5,6 +5,7 @@ import { isSame, type ProcessIdentity, sendSignal } from "#client/process";
 import { readChecked } from "#client/state";
 import type { SupervisorPlaces } from "./places.ts";
 import { INHERITED_CONNECTION } from "./protocol.ts";
+import { findSupervisors } from "./search.ts";
 
 const LOG_BYTES_MAX = 1024 * 1024;
 const SIGKILL = 9;
@@ -72,8 +73,9 @@ function openLog(path: string): number | "ignore" {
 /** Kills the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */
 export function killSupervisor(places: SupervisorPlaces): ProcessIdentity | undefined {
   const read = readChecked(places.self, { current: 1, oldest: 1 });
-  if (!read.ok || read.value === undefined) return undefined;
-  const self = read.value.body as ProcessIdentity;
-  if (isSame(self)) sendSignal(self, SIGKILL);
-  return self;
+  const recorded = read.ok ? (read.value?.body as ProcessIdentity | undefined) : undefined;
+  // The file may have been deleted, or may still name an earlier supervisor because the disk refuses writes.
+  const found = recorded && isSame(recorded) ? [recorded] : findSupervisors(places.runs);
+  for (const supervisor of found) sendSignal(supervisor, SIGKILL);
+  return found[0];
 }

@@ -57,3 +57,17 @@ test("tasks keep running if a copy has replaced their directory, because the nex
   await startAgain();
   expect(isSame(child)).toBe(true);
 });
+
+test.runIf(process.platform === "linux")(
+  "a supervisor is replaced if its socket and identity were deleted",
+  async () => {
+    const [{ state, child, supervisor, startAgain }, neighbor] = [await leftRunning(), await leftRunning()];
+    const { socket, self } = supervisorPlaces(join(state, "supervisor"));
+    for (const path of [socket, self]) rmSync(path);
+    await startAgain();
+    await neighbor.startAgain();
+    await eventually("another supervisor runs", () => existsSync(self));
+    await eventually("the old supervisor has ended", () => !isSame(supervisor));
+    expect([isSame(child), isSame(neighbor.supervisor)]).toEqual([true, true]);
+  },
+);
