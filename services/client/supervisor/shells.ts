@@ -31,6 +31,8 @@ const POSIX_SPAWN_SETSID = 0x80;
 const WNOHANG = 1;
 /** Shells that exit within this time are reaped together. */
 const COLLECT_AFTER_MS = 20;
+/** The longest wait for the arguments of a process. */
+const LOADING_MS = 500;
 
 export const forkShell: StartShell = async ({ args, cwd, env, ended }) => {
   const child = spawn(SHELL, args, { cwd, env: { ...env }, detached: true, stdio: "ignore" });
@@ -45,8 +47,17 @@ export function findShell(base: string): ProcessIdentity | undefined {
   return findOwnProcesses((pid) => processStat(pid)?.group === pid && argumentsOf(pid).includes(`\0${base}\0`))[0];
 }
 
+/**
+ * A process has no arguments while the kernel loads its program. If a shell were overlooked at that moment, its task
+ * would be started twice.
+ */
 function argumentsOf(pid: number): string {
-  return readFileSync(`/proc/${pid}/cmdline`, "utf8");
+  const deadlineMs = performance.now() + LOADING_MS;
+  for (;;) {
+    const text = readFileSync(`/proc/${pid}/cmdline`, "utf8");
+    if (text !== "" || processStat(pid)?.hasEnded !== false || performance.now() > deadlineMs) return text;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  }
 }
 
 /**
