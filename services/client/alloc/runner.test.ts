@@ -175,6 +175,28 @@ test("a task with a schedule starts and stops at the scheduled times", async () 
   expect(calls.slice(0, 2)).toEqual(["start at minute 2", "SIGINT at minute 4"]);
 });
 
+test.each([
+  ["is repeated, and the task gets its whole timeout", "io", 2, { tries: 3, killedAtMs: 7_500 }],
+  ["gives way to SIGKILL after the timeout", "io", Infinity, { tries: 6, killedAtMs: 5_500 }],
+  ["is not repeated if it may have arrived", "timeout", 1, { tries: 1, killedAtMs: 5_500 }],
+] as const)("a kill signal that fails %s", async (_, code, failures, expected) => {
+  const time = new ManualTime();
+  const seen = { tries: 0, killedAtMs: 0 };
+  let firstMs: number | undefined;
+  const start: Driver["start"] = () => Promise.resolve({ ok: true, pid: 1 });
+  const signal: Driver["signal"] = (_runId, name) => {
+    firstMs ??= time.nowMs();
+    if (name === "SIGKILL") seen.killedAtMs = time.nowMs() - firstMs;
+    return Promise.resolve(name === "SIGINT" && ++seen.tries <= failures ? err(code, "failed") : ok(undefined));
+  };
+  const job = sampleJob({ taskGroups: [sampleGroup({ tasks: [sampleTask({ killTimeoutNs: 5.5e9 })] })] });
+  const runner = runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", start, signal }, time, job);
+  await time.pass(1_000);
+  runner.stop(false);
+  for (let step = 0; step < 40; step++) await time.pass(500);
+  expect(seen).toEqual(expected);
+});
+
 test("SIGKILL is repeated until it is delivered", async () => {
   const time = new ManualTime();
   let kills = 0;

@@ -66,6 +66,8 @@ export class TaskRunner implements TaskControl {
   #released: Promise<void> = Promise.resolve();
   /** Resolves when the driver has delivered the latest signal, or has failed to. */
   #signalled: Promise<void> = Promise.resolve();
+  #latestSignal = "";
+  #killDelayMs = 0;
   #isUnsure = false;
   #isDetached = false;
 
@@ -186,6 +188,7 @@ export class TaskRunner implements TaskControl {
       case "start":
         return void this.#start(effect.run);
       case "signal":
+        this.#latestSignal = effect.signal;
         this.#signalled = this.#signal(effect.run, effect.signal);
         return;
       case "recover":
@@ -210,6 +213,7 @@ export class TaskRunner implements TaskControl {
   /** Counts the kill timeout from the delivery of the kill signal, so that a slow driver does not use it up. */
   async #armKill(delayMs: number): Promise<void> {
     const run = this.#machine.liveRun;
+    this.#killDelayMs = delayMs;
     await this.#signalled;
     if (this.#machine.liveRun === run) this.#arm("kill", delayMs);
   }
@@ -320,18 +324,24 @@ export class TaskRunner implements TaskControl {
     }
   }
 
-  /** Tells the task to end. SIGKILL is repeated until it is delivered, because nothing else would end the task. */
+  /**
+   * Tells the task to end. SIGKILL is repeated until it is delivered, because nothing else would end the task. Another
+   * signal is repeated only if the system has refused it, because many programs skip their cleanup at the second one.
+   */
   async #signal(run: number, signal: string, isRepeated = false): Promise<void> {
     const { logger, timers } = this.#host;
     const { driver } = this;
     const timeoutMs = signal === "SIGKILL" ? 0 : this.#machine.spec.killTimeoutNs / 1e6;
     const sent = await (driver.stop?.(this.runId(run), signal, timeoutMs) ?? driver.signal(this.runId(run), signal));
+    const isWanted = (): boolean => this.#machine.liveRun === run && this.#latestSignal === signal;
+    // So far, the timeout has only limited the attempts. The task's own time begins now.
+    if (sent.ok && isRepeated && signal !== "SIGKILL" && isWanted()) this.#arm("kill", this.#killDelayMs);
     if (sent.ok || sent.failure.code === "not_found") return;
     if (!isRepeated)
       logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);
-    if (signal !== "SIGKILL" || this.#machine.liveRun !== run) return;
+    if ((signal !== "SIGKILL" && sent.failure.code !== "io") || !isWanted()) return;
     timers.arm(`${this.name}/kill-again`, KILL_EVERY_MS, () => {
-      if (this.#machine.liveRun === run) void this.#signal(run, signal, true);
+      if (isWanted()) void this.#signal(run, signal, true);
     });
   }
 

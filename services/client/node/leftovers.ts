@@ -158,7 +158,7 @@ async function liveRuns(link: SupervisorLink): Promise<Result<readonly RunStatus
 
 /** Stops all runs according to their kill rules, and waits until they exit. */
 async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf): Promise<Result<void>> {
-  const killed = new Set<string>();
+  const delivered = new Map<string, number>();
   for (let waitedMs = 0; ; waitedMs += END_STEP_MS) {
     const live = await liveRuns(link);
     if (!live.ok)
@@ -170,10 +170,8 @@ async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf)
       return err("timeout", `${live.value.length} tasks are still running`);
     for (const { runId } of live.value) {
       const { signal = "SIGINT", timeoutMs } = ruleOf(runId);
-      if (waitedMs === 0) await link.signal(runId, signalNumber(signal) ?? SIGINT);
-      if (waitedMs < timeoutMs || killed.has(runId)) continue;
-      killed.add(runId);
-      await link.signal(runId, SIGKILL);
+      const due = waitedMs > 0 && waitedMs >= timeoutMs ? SIGKILL : (signalNumber(signal) ?? SIGINT);
+      if (delivered.get(runId) !== due && (await link.signal(runId, due)).ok) delivered.set(runId, due);
     }
     await sleep(timers, END_STEP_MS);
   }
