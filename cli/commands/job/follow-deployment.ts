@@ -56,6 +56,7 @@ export async function followDeployment(
     const before = unhealthy;
     unhealthy = unhealthyCount(read.value);
     if (unhealthy > before) await explain(context, id, verbose);
+    if (unhealthy > 0 && before === 0) hintAtChoices(context, read.value, verbose);
     if (context.nowMs() - changedAtMs >= QUIET_MS) {
       changedAtMs = Infinity;
       await explainWaiting(context, read.value);
@@ -77,6 +78,16 @@ export async function followDeployment(
       return 0;
     }
   }
+}
+
+/** A mistake in the job fails every replacement too, so waiting for the progress deadline is often pointless. */
+function hintAtChoices(context: Context, { id, namespace }: Deployment, verbose: boolean): void {
+  const scope = namespace === "default" ? "" : ` -namespace ${namespace}`;
+  const command = `drover deployment fail${scope} ${idShower(verbose)(id)}`;
+  hint(
+    context,
+    `the rollout may wait until its progress deadline; you can press Ctrl-C and run a corrected job, or give up with \`${command}\``,
+  );
 }
 
 function interrupted(context: Context): number {

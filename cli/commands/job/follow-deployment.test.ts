@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { ok } from "#core/base";
+import { Deployment, DeploymentState } from "#core/model";
+import { empty } from "#core/schema";
+import type { Context } from "#cli/shell";
+import { followDeployment } from "./follow-deployment.ts";
+
+test("a rollout that continues after failures says once what the user can do", async () => {
+  const states = (["running", "running", "running", "successful"] as const).map((status, unhealthyAllocs) =>
+    empty(Deployment, {
+      id: "d",
+      namespace: "shop",
+      status,
+      taskGroups: { web: empty(DeploymentState, { unhealthyAllocs }) },
+    }),
+  );
+  const hints: string[] = [];
+  const context = {
+    program: "drover",
+    io: { out: () => undefined, err: (text: string) => hints.push(text) },
+    signal: new AbortController().signal,
+    nowMs: () => 0,
+    sleep: () => Promise.resolve(states.shift()),
+    api: { region: "", read: () => Promise.resolve(ok(states[0])), list: () => Promise.resolve(ok([])) },
+  };
+  expect(await followDeployment(context as unknown as Context, "d", false)).toBe(0);
+  expect(hints).toEqual([expect.stringMatching(/Ctrl-C.*`drover deployment fail -namespace shop d`/)]);
+});
