@@ -58,10 +58,12 @@ function groupUsage(table, program, group) {
 }
 
 /**
- * Corrects a mistyped command: each word becomes the most similar one that is valid at its position. Stops at the first
- * argument.
+ * Corrects a mistyped command: two words in the wrong order are swapped. Otherwise, each word becomes the most similar
+ * one that is valid at its position. Stops at the first argument.
  */
 function correct(table, words, nearest) {
+  const swapped = words.slice(0, 2).reverse();
+  if (Object.hasOwn(table.commands, swapped.join(" "))) return { typed: words.slice(0, 2), found: swapped };
   const names = [...Object.keys(table.commands), ...Object.keys(table.groups)].map((name) => name.split(" "));
   const found = [];
   for (const word of words) {

@@ -28,11 +28,17 @@ test.each([
   ["jbo run", 127, "`jbo run` is not a command of this version; did you mean `drover job run`?"],
   ["job tag aply", 1, "`job tag aply` is not a command of this version; did you mean `drover job tag apply`?"],
   ["web.hcl", 127, "`web.hcl` is not a command of this version; did you mean `drover run web.hcl`?"],
+  ["drain node n1", 127, "`drain node` is not a command of this version; did you mean `drover node drain`?"],
   ["weather", 127, "`weather` is not a command of this version"],
   ["-address http://x status", 127, "write options after the command, as in `drover job status -short`"],
   ["constructor", 127, "`constructor` is not a command of this version"],
 ])("%s is answered with the command that was probably meant", (typed, code, hint) => {
   expect(run(...typed.split(" "))).toMatchObject({ code, err: `hint: ${hint}\n` });
+});
+
+test.each(["run job", "run job web.hcl"])("%s fails and suggests the other order", (typed) => {
+  const { code, err } = run(...typed.split(" "));
+  expect([code, err]).toEqual([1, expect.stringContaining("hint: did you mean `drover job run`?\n")]);
 });
 
 test("every command that shows or lists something has -json and -t", () => {
