@@ -85,7 +85,7 @@ export class AllocChecks {
   async #ask(running: Running): Promise<void> {
     const { check, stop } = running;
     const { clock, timers, prober } = this.#environment;
-    const answer = await prober.ask(check.probe, check.timeoutMs, stop.signal);
+    const answer = await prober.ask(check.probe, check.timeoutMs, stop.signal, this);
     if (stop.signal.aborted) return;
     const nowMs = clock.monotonicMs();
     const before = running.state;

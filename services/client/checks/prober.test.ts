@@ -125,6 +125,17 @@ test("at most 64 services are checked at the same time, and the others get their
   expect(most).toBeLessThanOrEqual(64);
 });
 
+test("hanging checks of one allocation do not delay the checks of another", async () => {
+  const port = await listen(createServer((request, response) => request.url === "/" && response.end()));
+  const probe = { ...http, address: "127.0.0.1", port };
+  const stops = Array.from({ length: 200 }, () => new AbortController());
+  const hanging = stops.map(({ signal }) => prober.ask({ ...probe, path: "/hang" }, 60_000, signal, "greedy"));
+  const others = await Promise.all([ask(probe), ask(probe), ask(probe)]);
+  for (const stop of stops) stop.abort();
+  expect(others.map(({ isPassing }) => isPassing)).toEqual([true, true, true]);
+  await Promise.all(hanging);
+}, 20_000);
+
 test("a check that is no longer wanted ends at once", async () => {
   const stop = new AbortController();
   const port = await listen(createServer(() => stop.abort()));

@@ -3,7 +3,10 @@ import type { CheckAnswer, Probe } from "#core/discovery";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
 
-/** The maximum number of checks that run at the same time. The others wait for their turn. */
+/**
+ * While this many checks run, further ones wait for their turn. Each allocation may always run one, so that the hanging
+ * checks of one job cannot make the services of another look unhealthy.
+ */
 const AT_ONCE_MAX = 64;
 /** The upper limit for the timeout of a check. Without it, a few hanging services could block all other checks. */
 const TIMEOUT_MAX_MS = 60_000;
@@ -14,7 +17,8 @@ const LATE_MS = 250;
 export class Prober {
   readonly #timers: Timers;
   readonly #clock: Clock;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting = new Map<unknown, (() => void)[]>();
+  readonly #runningOf = new Map<unknown, number>();
   #running = 0;
 
   constructor(timers: Timers, clock: Clock) {
@@ -24,10 +28,11 @@ export class Prober {
 
   /**
    * Resolves with the answer, or with a failure after `timeoutMs` or as soon as `signal` aborts. It never rejects. If the
-   * agent itself was not running when the time was up, the service gets that time once more.
+   * agent itself was not running when the time was up, the service gets that time once more. `owner` identifies the
+   * allocation.
    */
-  async ask(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<CheckAnswer> {
-    await this.#turn();
+  async ask(probe: Probe, timeoutMs: number, signal: AbortSignal, owner?: unknown): Promise<CheckAnswer> {
+    await this.#turn(owner);
     const over = new AbortController();
     const end = (): void => over.abort();
     const limitMs = Math.min(timeoutMs, TIMEOUT_MAX_MS);
@@ -44,23 +49,37 @@ export class Prober {
       over.abort();
       timer.cancel();
       signal.removeEventListener("abort", end);
-      this.#done();
+      this.#done(owner);
     }
   }
 
-  /** Resolves when fewer than `AT_ONCE_MAX` checks are running. */
-  #turn(): Promise<void> {
-    if (this.#running < AT_ONCE_MAX) {
-      this.#running++;
-      return Promise.resolve();
-    }
-    return new Promise((resolve) => this.#waiting.push(resolve));
+  async #turn(owner: unknown): Promise<void> {
+    if (this.#hasRoomFor(owner)) return this.#count(owner, 1);
+    const queue = this.#waiting.get(owner) ?? [];
+    this.#waiting.set(owner, queue);
+    await new Promise<void>((resolve) => queue.push(resolve));
   }
 
-  /** Lets the check that has waited longest run next. */
-  #done(): void {
-    const next = this.#waiting.shift();
-    if (next) next();
-    else this.#running--;
+  /** Lets a waiting check run. The allocations take turns, but one that has no running check goes first. */
+  #done(owner: unknown): void {
+    this.#count(owner, -1);
+    const [next] = this.#waiting.has(owner) && !this.#runningOf.has(owner) ? [owner] : this.#waiting.keys();
+    const queue = this.#waiting.get(next);
+    if (!queue || !this.#hasRoomFor(next)) return;
+    this.#count(next, 1);
+    queue.shift()?.();
+    this.#waiting.delete(next);
+    if (queue.length > 0) this.#waiting.set(next, queue);
+  }
+
+  #hasRoomFor(owner: unknown): boolean {
+    return this.#running < AT_ONCE_MAX || !this.#runningOf.has(owner);
+  }
+
+  #count(owner: unknown, change: 1 | -1): void {
+    this.#running += change;
+    const count = (this.#runningOf.get(owner) ?? 0) + change;
+    if (count > 0) this.#runningOf.set(owner, count);
+    else this.#runningOf.delete(owner);
   }
 }
