@@ -99,13 +99,26 @@ function tail(text) {
     .join("");
 }
 
+/** Whether npm's own record, which it writes at the end of an installation, matches the lock file. */
+function isInstalledByHand() {
+  const packagesOf = (path) => JSON.parse(readFileSync(join(root, path), "utf8")).packages;
+  try {
+    const installed = packagesOf("node_modules/.package-lock.json");
+    return Object.entries(packagesOf("package-lock.json")).every(([path, { version, optional }]) =>
+      installed[path] ? installed[path].version === version && existsSync(join(root, path)) : optional || path === "",
+    );
+  } catch {
+    return false;
+  }
+}
+
 /** Installs the packages of the lock file, unless they are installed already. */
 async function install(say, steps, signal) {
   const lock = createHash("sha256")
     .update(readFileSync(join(root, "package-lock.json")))
     .digest("hex");
   const stamp = join(root, "node_modules", ".installed-lock");
-  if (isStamped(stamp, lock)) return;
+  if (isStamped(stamp, lock) || isInstalledByHand()) return;
   say("installing packages");
   steps.spin();
   const advice = "npm ci needs the package registry once; check the network and run npm start again.";

@@ -165,6 +165,22 @@ test("Ctrl-C during the installation of packages stops all processes of the inst
   expect(start.leftovers()).toEqual([]);
 });
 
+test("packages that were installed by hand are not installed again", async () => {
+  const checkout = checkoutWith((text) => text, ["node_modules"]);
+  mkdirSync(join(checkout, "node_modules"));
+  for (const name of readdirSync(join(root, "node_modules")).filter((each) => each !== ".installed-lock"))
+    symlinkSync(join(root, "node_modules", name), join(checkout, "node_modules", name));
+  const tools = mkdtempSync(join(scratch, "tools-"));
+  symlinkSync("/bin/false", join(tools, "npm"));
+  const start = new Start(checkout, ["-http-port", (await freePorts()).http], {
+    PATH: `${tools}:${process.env["PATH"]}`,
+  });
+  await start.says(/installing|building|starting/);
+  start.signal("SIGINT");
+  await start.ended();
+  expect(start.output).not.toContain("installing packages");
+});
+
 test("npm run build creates a working command", () => {
   const checkout = checkoutWith((text) => text);
   rmSync(join(checkout, "dist/commands.json"));
