@@ -215,7 +215,7 @@ function hasBrokenOff({ message }: Error): boolean {
 function hintFor(error: Error, address: string): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   if (code === "ECONNREFUSED")
-    return "is the agent running? `drover agent -dev` starts one; -address or DROVER_ADDR says where it is";
+    return "is the agent running? `drover agent -config FILE` starts yours, and `drover agent -dev` a temporary one; -address or DROVER_ADDR says where it is";
   // OpenSSL reports an answer in plain HTTP as a TLS record of an unknown version.
   if (code === "EPROTO" && error.message.includes("wrong version number"))
     return `the agent does not use TLS: try ${address.replace(/^https/i, "http")}`;
