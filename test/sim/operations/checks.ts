@@ -97,7 +97,7 @@ export class Checks {
     const names = running.map(({ nameIndex }) => nameIndex);
     const areNamesRight =
       isSystemJob(job) || (new Set(names).size === names.length && names.every((name) => name < wanted));
-    this.expect(areNamesRight, "names", `the ${wanted} instances have the indexes ${names}`);
+    this.expect(areNamesRight, "names", `the ${wanted} instances have the indexes ${names.join(", ")}`);
     if (deployment?.status !== "successful" || deployment.jobVersion !== job.version) return;
     const failed = isSystemJob(job) ? slots.filter((slot) => store.allocations.clientAt(slot) === "failed").length : 0;
     this.expect(served.size + failed >= wanted, "count", `${served.size} of ${wanted} instances run`);
