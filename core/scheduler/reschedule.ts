@@ -52,17 +52,12 @@ export function findBroken(
 
 /**
  * Whether a failed or paused deployment keeps an allocation from being rescheduled. That applies only to allocations
- * that the deployment has started, and not to those that break after its end. Otherwise a service would shrink with
- * every crash, for as long as nobody changes the job.
+ * that the deployment has started. Otherwise a service would shrink with every crash after a failed scale-up.
  */
-function isHeld(store: Store, slot: number, rollout: Rollout | undefined): boolean {
-  const { columns } = store.allocations;
+function isHeld({ allocations: { columns } }: Store, slot: number, rollout: Rollout | undefined): boolean {
   const deployment = rollout?.deployment;
   if (deployment?.status !== "failed" && deployment?.status !== "paused") return false;
-  if (columns.deployment.get(slot) !== rollout?.number || columns.createIndex.get(slot) < deployment.createIndex)
-    return false;
-  const verdictIndex = store.controlAt(slot).deploymentStatus?.modifyIndex ?? 0;
-  return deployment.status === "paused" || verdictIndex <= deployment.modifyIndex;
+  return columns.deployment.get(slot) === rollout?.number && columns.createIndex.get(slot) >= deployment.createIndex;
 }
 
 /** Returns the evaluation that was created to replace a broken allocation. */
