@@ -54,19 +54,19 @@ export function createUserServices(
   const proposeUnlessFull: Consensus["propose"] = async (command, requestId) =>
     (command.name === "jobDeregister" ? undefined : disk.refusal) ?? consensus.propose(command, requestId);
   const trackedVersions = trackedJobVersions(settings.server);
-  const threads = {
+  const workers = {
     parser: new JobParser({ timers }),
     checker: new JobChecker(timers),
     comparer: new JobComparer(timers),
     evaluator: new PolicyEvaluator(timers),
   };
   const common = { store, propose: proposeUnlessFull, clock, random, trackedVersions };
-  const policies = new AdmissionPolicies(common, threads.evaluator);
+  const policies = new AdmissionPolicies(common, workers.evaluator);
   return {
     admissionPolicies: policies,
     jobs: new Jobs({
       ...common,
-      ...threads,
+      ...workers,
       policies,
       clusters: {
         consulClusters: Object.keys(settings.consul ?? {}),
@@ -87,7 +87,7 @@ export function createUserServices(
     maintenance: new Maintenance({ ...common, propose }),
     services: new Services({ propose }),
     close: async () => {
-      await Promise.all(Object.values(threads).map((thread) => thread.close()));
+      await Promise.all(Object.values(workers).map((worker) => worker.close()));
     },
   };
 }

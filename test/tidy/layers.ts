@@ -90,6 +90,8 @@ export const uiModules: readonly string[] = [...nounsOnWire, "acl", "api", "diff
 
 /** The modules outside core that a service may import. A service without a row may import none. */
 export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
+  "services/client": ["integrations/worker-process"],
+  "services/server": ["integrations/worker-process"],
   "services/mesh": ["integrations/consul", "integrations/envoy", "integrations/envoy-admin", "services/client/process"],
 };
 

@@ -16,7 +16,7 @@ import * as objects from "./objects.ts";
 import type { Answer } from "./snapshot.ts";
 
 /**
- * An answer as plain data that can be sent to a worker thread, where class instances would lose their class. Structs
+ * An answer as plain data that can be sent to a worker process, where class instances would lose their class. Structs
  * are identified by the name of their type. Only values that data sources return can be encoded.
  */
 export type EncodedAnswer =

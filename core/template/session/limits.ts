@@ -1,4 +1,4 @@
-/** Limits for one rendering. On a node, the worker thread also has time and memory limits. */
+/** Limits for one rendering. On a node, the worker process also has time and memory limits. */
 export interface Limits {
   /**
    * The maximum number of steps. Each action, iteration and function call is one step, and work on large values counts

@@ -1,5 +1,5 @@
 /**
- * Renders the templates of tasks. Rendering happens in a worker thread, which is stopped if a template takes too long
+ * Renders the templates of tasks. Rendering happens in a worker process, which is stopped if a template takes too long
  * or uses too much memory. Templates can only read and write files in the folders of their allocation. The caller of
  * this module restarts or signals the task when a template changes.
  */

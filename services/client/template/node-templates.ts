@@ -18,7 +18,7 @@ export interface NodeTemplatesOptions extends Omit<QueryOptions, "waitMs"> {
   readonly clock: Clock;
 }
 
-/** The thread and the queries that the templates of all tasks on a node share. Both end when no task uses them. */
+/** The process and the queries that the templates of all tasks on a node share. Both end when no task uses them. */
 export class NodeTemplates {
   readonly #options: NodeTemplatesOptions;
   readonly #renderer = new TemplateRenderer({ ...rendererLimits, timeMs: RENDER_LIMIT_MS });

@@ -7,7 +7,7 @@ import type { EncodedAnswer, NetworkAddress, Pass, TemplateText, VariableScope }
  */
 export const PLUGIN_LIMIT_MS = 30_000;
 
-/** A request to the worker thread to render a template once. */
+/** A request to the worker process to render a template once. */
 export interface RenderJob {
   readonly text: TemplateText;
   /** The known answers, each with the name of its dependency. */

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { rendererLimits, TemplateRenderer } from "#client/template";
 import { settings, text } from "./testing.ts";
 
@@ -19,4 +19,15 @@ test("a rendering does not time out if the main thread is blocked for longer tha
 test("more than a thousand concurrent renderings are queued, and none fails", async () => {
   const passes = await Promise.all(Array.from({ length: 1100 }, render));
   expect(passes.filter((pass) => !pass.ok)).toEqual([]);
+});
+
+test("a single allocation far beyond the memory limit fails only its own rendering", async () => {
+  const small = new TemplateRenderer({ timeMs: 20_000, memoryMib: 96 });
+  onTestFinished(() => small.close());
+  const greedy = '{{ sprig_repeat 15000000 "a" | sprig_trimAll "b" | len }}';
+  const passes = await Promise.all([greedy, "fine"].map((source) => small.render(text(source), new Map(), settings)));
+  expect(passes).toMatchObject([
+    { failure: { code: "too_large", message: "(dynamic): execute: the template took more than 96 MiB of memory" } },
+    { value: { output: "fine" } },
+  ]);
 });

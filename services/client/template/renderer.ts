@@ -1,10 +1,10 @@
-import { Worker } from "node:worker_threads";
 import { builtEntry, err, type Result } from "#core/base";
 import { type Answer, encodeAnswer, type Pass, type TemplateText } from "#core/template";
+import { type WorkerEnd, WorkerProcess } from "#integrations/worker-process";
 import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
 
 /**
- * The limits of one rendering. If a template exceeds them, the worker thread is stopped and only this rendering fails.
+ * The limits of one rendering. If a template exceeds them, the worker process is stopped and only this rendering fails.
  */
 export interface RendererLimits {
   readonly timeMs: number;
@@ -17,16 +17,16 @@ export interface RendererLimits {
  */
 export const rendererLimits: RendererLimits = { timeMs: 900, memoryMib: 256 };
 /**
- * The time limit is counted down in ticks of this length. If the whole process is paused, a rendering therefore loses
+ * The time limit is counted down in ticks of this length. If the agent is paused, a rendering therefore loses
  * only one tick.
  */
 const TICK_MS = 100;
 const START_LIMIT_MS = 30_000;
-/** The time after which an idle worker thread is stopped to free its memory. */
+/** The time after which an idle worker process is stopped to free its memory. */
 const IDLE_MS = 60_000;
 const YOUNG_MIB = 32;
-const CODE_MIB = 16;
-const STACK_MIB = 4;
+
+type Worker = WorkerProcess<RenderJob, RenderReply>;
 
 interface Waiting {
   readonly job: Omit<RenderJob, "answers">;
@@ -34,7 +34,7 @@ interface Waiting {
   readonly resolve: (pass: Result<Pass>) => void;
 }
 
-/** Renders templates one after the other in a worker thread. The thread is started when it is first needed. */
+/** Renders templates one after the other in a worker process. The process is started when it is first needed. */
 export class TemplateRenderer {
   readonly #limits: RendererLimits;
   /** The queue needs no limit of its own, because each task waits for only one rendering at a time. */
@@ -83,8 +83,7 @@ export class TemplateRenderer {
     const limitMs = this.#limits.timeMs + (settings.denied.includes("plugin") ? 0 : PLUGIN_LIMIT_MS);
     const answers = Array.from(this.#current.answers, ([name, answer]) => [name, encodeAnswer(answer)] as const);
     this.#setDeadline(limitMs);
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
-    worker.postMessage({ ...this.#current.job, answers } satisfies RenderJob);
+    worker.send({ ...this.#current.job, answers });
   }
 
   #setDeadline(limitMs: number): void {
@@ -96,29 +95,15 @@ export class TemplateRenderer {
   }
 
   #start(): Worker {
-    const { memoryMib } = this.#limits;
-    const worker = new Worker(new URL(builtEntry(import.meta.url, "services/client/template/worker.js")), {
-      execArgv: [],
-      env: {},
-      resourceLimits: {
-        maxOldGenerationSizeMb: memoryMib - YOUNG_MIB - CODE_MIB - STACK_MIB,
-        maxYoungGenerationSizeMb: YOUNG_MIB,
-        codeRangeSizeMb: CODE_MIB,
-        stackSizeMb: STACK_MIB,
-      },
-    });
-    worker.on("message", (message: RenderReply | "ready") => this.#received(worker, message));
-    worker.on("error", (error) => this.#failed(worker, error));
-    worker.on("exit", () => this.#failed(worker, new Error("the worker ended")));
-    // The worker must not keep the process running. `unref` comes last, because adding a message listener would undo
-    // it.
-    worker.unref();
+    const heap = { oldHeapMib: this.#limits.memoryMib - YOUNG_MIB, youngHeapMib: YOUNG_MIB };
     this.#setDeadline(START_LIMIT_MS);
-    return worker;
+    return new WorkerProcess(builtEntry(import.meta.url, "services/client/template/worker.js"), heap, {
+      heard: (message) => this.#received(message),
+      ended: (end) => this.#failed(end),
+    });
   }
 
-  #received(worker: Worker, message: RenderReply | "ready"): void {
-    if (worker !== this.#worker) return;
+  #received(message: RenderReply | "ready"): void {
     if (message === "ready") {
       clearInterval(this.#deadline);
       this.#isReady = true;
@@ -127,15 +112,13 @@ export class TemplateRenderer {
   }
 
   /** Handles a worker that exited by itself, for example because it ran out of memory. */
-  #failed(worker: Worker, error: Error): void {
-    if (worker !== this.#worker) return;
+  #failed({ isOutOfMemory, reason }: WorkerEnd): void {
     const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };
-    const isMemory = (error as NodeJS.ErrnoException).code === "ERR_WORKER_OUT_OF_MEMORY";
-    const what = isMemory
+    const what = isOutOfMemory
       ? `took more than ${this.#limits.memoryMib} MiB of memory`
-      : `could not be rendered, because the worker thread failed (${error.name})`;
+      : `could not be rendered, because the worker process failed (${reason})`;
     this.#forget();
-    this.#finish(err(isMemory ? "too_large" : "internal", `${file}: execute: the template ${what}`));
+    this.#finish(err(isOutOfMemory ? "too_large" : "internal", `${file}: execute: the template ${what}`));
     this.#next();
   }
 
@@ -166,6 +149,6 @@ export class TemplateRenderer {
   }
 
   async #stopWorker(): Promise<void> {
-    await this.#forget()?.terminate();
+    await this.#forget()?.stop();
   }
 }

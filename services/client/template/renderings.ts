@@ -16,7 +16,7 @@ import type { RenderSettings, Sandbox } from "./protocol.ts";
 
 type Answers = ReadonlyMap<string, Answer>;
 
-/** Renders templates. `TemplateRenderer` implements this with a worker thread. */
+/** Renders templates. `TemplateRenderer` implements this with a worker process. */
 export interface Renderer {
   render(text: TemplateText, answers: Answers, settings: RenderSettings): Promise<Result<Pass>>;
 }
@@ -72,7 +72,7 @@ export class Renderings {
   }
 
   /**
-   * Renders with only the answers that this template used last time, because copying answers to the worker thread is
+   * Renders with only the answers that this template used last time, because copying answers to the worker process is
    * expensive. If those turn out to be insufficient, it renders again with all answers of the task.
    */
   async #renderWithOwnAnswers(item: Item, all: Answers): Promise<Result<Pass>> {

@@ -1,11 +1,10 @@
 /**
- * The entry point of the worker thread that renders templates. The thread keeps no files or connections open, so it can
+ * The entry point of the worker process that renders templates. The process keeps no files or connections open, so it can
  * be stopped at any time.
  */
 import { spawnSync } from "node:child_process";
 import * as platform from "node:crypto";
-import { parentPort } from "node:worker_threads";
-import { assert, err, type Random, type Result } from "#core/base";
+import { err, type Random, type Result } from "#core/base";
 import {
   type CommandOutcome,
   cryptographyOf,
@@ -16,6 +15,7 @@ import {
   snapshotOf,
   TemplateCache,
 } from "#core/template";
+import { answerRequests } from "#integrations/worker-process";
 import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
 import { refusePath } from "./sandbox.ts";
 
@@ -66,13 +66,5 @@ function renderJob(cache: TemplateCache, { text, answers, settings }: RenderJob)
   }
 }
 
-const port = parentPort;
-assert(port !== null, "this file runs as a worker");
 const cache = new TemplateCache();
-port.on("message", (job: RenderJob) => {
-  const reply: RenderReply = { pass: renderJob(cache, job) };
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
-  port.postMessage(reply);
-});
-// oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
-port.postMessage("ready");
+answerRequests((job: RenderJob): RenderReply => ({ pass: renderJob(cache, job) }));

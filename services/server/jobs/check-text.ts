@@ -24,7 +24,7 @@ export interface CheckRequest {
   readonly wantsJob: boolean;
 }
 
-/** The answer of the thread that checks jobs. */
+/** The answer of the process that checks jobs. */
 export interface CheckedJob extends Pick<JobValidation, "errors" | "errorText" | "warnings"> {
   readonly hint: string | undefined;
   readonly job: Uint8Array | undefined;

@@ -1,13 +1,13 @@
 import { err, type Result, type Timers } from "#core/base";
-import { BoundedThread, type ThreadLimits, type ThreadWork } from "./bounded-thread.ts";
+import { BoundedProcess, type ProcessLimits, type ProcessWork } from "./bounded-process.ts";
 import type { CheckedJob, CheckRequest } from "./check-text.ts";
 
 const CHECK_MS = 10_000;
 const WAITING_MAX = 32;
 
-const limits: ThreadLimits = { timeMs: CHECK_MS, oldHeapMib: 448, youngHeapMib: 64, waiting: WAITING_MAX };
+const limits: ProcessLimits = { timeMs: CHECK_MS, oldHeapMib: 448, youngHeapMib: 64, waiting: WAITING_MAX };
 
-const work: ThreadWork<Result<CheckedJob>> = {
+const work: ProcessWork<Result<CheckedJob>> = {
   entry: "services/server/jobs/check-worker.js",
   waiting: "large jobs are waiting to be checked",
   broken: "the job could not be checked",
@@ -21,20 +21,20 @@ const work: ThreadWork<Result<CheckedJob>> = {
     ),
 };
 
-/** Checks large jobs in a separate thread, so that the server can answer other requests in the meantime. */
+/** Checks large jobs in a separate process, so that the server can answer other requests in the meantime. */
 export class JobChecker {
-  readonly #thread: BoundedThread<CheckRequest, Result<CheckedJob>>;
+  readonly #process: BoundedProcess<CheckRequest, Result<CheckedJob>>;
 
   constructor(timers: Timers) {
-    this.#thread = new BoundedThread(work, limits, timers);
+    this.#process = new BoundedProcess(work, limits, timers);
   }
 
   async check(request: CheckRequest): Promise<Result<CheckedJob>> {
-    const answered = await this.#thread.ask(request);
+    const answered = await this.#process.ask(request);
     return answered.ok ? answered.value : answered;
   }
 
   close(): Promise<void> {
-    return this.#thread.close();
+    return this.#process.close();
   }
 }

@@ -1,20 +1,20 @@
 import { err, ok, type Result, type Timers } from "#core/base";
 import type { Job, PlanAnnotations } from "#core/model";
 import { encodedJob } from "#core/rpc";
-import { BoundedThread, type ThreadLimits, type ThreadWork } from "./bounded-thread.ts";
+import { BoundedProcess, type ProcessLimits, type ProcessWork } from "./bounded-process.ts";
 import { type CompareRequest, differencesOf } from "./compare-text.ts";
 
 const COMPARE_MS = 10_000;
 const WAITING_MAX = 32;
 /**
- * If the jobs together have more bytes than this, they are compared in a separate thread. Comparing takes about 1 ms for every
+ * If the jobs together have more bytes than this, they are compared in a separate process. Comparing takes about 1 ms for every
  * 1,500 bytes.
  */
 const SMALL_BYTES = 15_000;
 
-const limits: ThreadLimits = { timeMs: COMPARE_MS, oldHeapMib: 448, youngHeapMib: 64, waiting: WAITING_MAX };
+const limits: ProcessLimits = { timeMs: COMPARE_MS, oldHeapMib: 448, youngHeapMib: 64, waiting: WAITING_MAX };
 
-const work: ThreadWork<Result<string>> = {
+const work: ProcessWork<Result<string>> = {
   entry: "services/server/jobs/compare-worker.js",
   waiting: "large jobs are waiting to be compared",
   broken: "the jobs could not be compared",
@@ -26,12 +26,12 @@ const work: ThreadWork<Result<string>> = {
     ),
 };
 
-/** Compares versions of jobs. Large ones are compared in a separate thread, so that the server stays responsive. */
+/** Compares versions of jobs. Large ones are compared in a separate process, so that the server stays responsive. */
 export class JobComparer {
-  readonly #thread: BoundedThread<CompareRequest, Result<string>>;
+  readonly #process: BoundedProcess<CompareRequest, Result<string>>;
 
   constructor(timers: Timers) {
-    this.#thread = new BoundedThread(work, limits, timers);
+    this.#process = new BoundedProcess(work, limits, timers);
   }
 
   /** Returns the differences of each pair as a JSON list. */
@@ -53,12 +53,12 @@ export class JobComparer {
       pairs: pairs.map(([old, current]) => [old ? positions.get(old) : undefined, positions.get(current) ?? 0]),
       annotations,
     };
-    const answered = await this.#thread.ask(request);
+    const answered = await this.#process.ask(request);
     return answered.ok ? answered.value : answered;
   }
 
   close(): Promise<void> {
-    return this.#thread.close();
+    return this.#process.close();
   }
 }
 

@@ -41,7 +41,7 @@ import { humanBytes, refuseKindChange, refuseOverQuota, refuseSystemScaling } fr
 import { type Registered, scale, type Scaling } from "./scale.ts";
 
 /**
- * Jobs whose text is longer than this are checked in a separate thread, because checking takes about 5 ms for every
+ * Jobs whose text is longer than this are checked in a separate process, because checking takes about 5 ms for every
  * 10,000 characters.
  */
 const LARGE_LENGTH = 50_000;
@@ -132,7 +132,7 @@ export class Jobs {
     this.#ports = ports;
   }
 
-  /** Parses the text of a job in a separate thread, with limits on time and memory. */
+  /** Parses the text of a job in a separate process, with limits on time and memory. */
   parse(request: ParseRequest): Promise<Result<ParseOutcome>> {
     return this.#ports.parser.parse(request);
   }
@@ -152,7 +152,7 @@ export class Jobs {
     return job ? ok({ job, warnings }) : err("invalid", errorText, { hint });
   }
 
-  /** Checks a job, in a separate thread if it is large. The result contains the job only if it is valid. */
+  /** Checks a job, in a separate process if it is large. The result contains the job only if it is valid. */
   async #check(
     sent: unknown,
     context: AdmissionContext,
@@ -193,7 +193,7 @@ export class Jobs {
   }
 
   /**
-   * Checks a large job in a separate thread. The thread parses the text again, which is cheaper than copying the parsed
+   * Checks a large job in a separate process. The process parses the text again, which is cheaper than copying the parsed
    * job to it.
    */
   #checkLarge(context: AdmissionContext, body: string, wantsJob: boolean): Promise<Result<CheckedJob>> {

@@ -3,7 +3,7 @@ import { parseForApi, type ParseRequest } from "#core/jobspec";
 import { Job } from "#core/model";
 import { encodeJsonDraft, encodeValue } from "#core/wire";
 
-/** The result of parsing the text of a job. Its fields are strings, because it is sent from one thread to another. */
+/** The result of parsing the text of a job. Its fields are strings, because it is sent from one process to another. */
 export interface ParseOutcome {
   /** The job as JSON. It is undefined if the job file was refused. */
   readonly job: string | undefined;

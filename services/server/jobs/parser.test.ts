@@ -34,7 +34,7 @@ async function answerOf(parser: JobParser, jobHcl: string): Promise<string> {
 }
 
 describe("a job file", () => {
-  test("is parsed in a thread, or refused with all problems as text and as data", async () => {
+  test("is parsed in a process, or refused with all problems as text and as data", async () => {
     const parser = parserWith();
     expect(await answerOf(parser, fine)).toBe("job fine");
     const refused = await parser.parse({ jobHcl: 'job "x" {\n  grup "y" {}\n  prority = 1\n}\n' });
@@ -54,7 +54,7 @@ describe("a job file", () => {
     ]);
   });
 
-  test("is refused if it takes too long, and a new thread parses the next one", async () => {
+  test("is refused if it takes too long, and a new process parses the next one", async () => {
     // Only every second file gets a short time limit, so that the valid file succeeds even on a busy machine.
     const timeMs = 123_456;
     let texts = 0;
@@ -67,7 +67,7 @@ describe("a job file", () => {
     expect(answers).toEqual([tooSlow, "job fine", tooSlow]);
   });
 
-  test("is refused if it takes too much memory, and a new thread parses the next one", async () => {
+  test("is refused if it takes too much memory, and a new process parses the next one", async () => {
     const parser = parserWith({ oldHeapMib: 24, youngHeapMib: 4, timeMs: 20_000 });
     const answers = await Promise.all([slow, fine, slow].map((text) => answerOf(parser, text)));
     const tooLarge =
@@ -100,7 +100,7 @@ describe("a job file", () => {
       const before = performance.now();
       const outcome = await parser.parse({ jobHcl: text });
       expect(outcome.ok, name).toBe(true);
-      // The bound covers the time limit, plus the time to terminate a thread on a busy machine.
+      // The bound covers the time limit, plus the time to terminate a process on a busy machine.
       expect(performance.now() - before, name).toBeLessThan(1500);
     }
     expect(await answerOf(parser, fine)).toBe("job fine");

@@ -1,6 +1,6 @@
 import { ok, type Result, type Timers } from "#core/base";
 import type { ParseRequest } from "#core/jobspec";
-import { BoundedThread, type ThreadLimits, type ThreadWork } from "./bounded-thread.ts";
+import { BoundedProcess, type ProcessLimits, type ProcessWork } from "./bounded-process.ts";
 import { type ParseOutcome, refusalOf } from "./parse-text.ts";
 
 const PARSE_MS = 950;
@@ -8,16 +8,16 @@ const OLD_HEAP_MIB = 224;
 const YOUNG_HEAP_MIB = 32;
 const WAITING_MAX = 32;
 
-/** The limits for parsing one job file. With both heaps full, the thread uses 256 MiB. */
+/** The limits for parsing one job file. With both heaps full, the process uses 256 MiB. */
 export const parseLimits = {
   timeMs: PARSE_MS,
   oldHeapMib: OLD_HEAP_MIB,
   youngHeapMib: YOUNG_HEAP_MIB,
   waiting: WAITING_MAX,
-} as const satisfies ThreadLimits;
+} as const satisfies ProcessLimits;
 
-/** Describes the parser thread. A job file that takes too much time or memory is reported like a parse error. */
-const work: ThreadWork<ParseOutcome> = {
+/** Describes the parser process. A job file that takes too much time or memory is reported like a parse error. */
+const work: ProcessWork<ParseOutcome> = {
   entry: "services/server/jobs/parse-worker.js",
   waiting: "job files are waiting to be parsed",
   broken: "the job file could not be parsed",
@@ -28,25 +28,25 @@ const work: ThreadWork<ParseOutcome> = {
 export interface ParserPorts {
   readonly timers: Timers;
   /** Lets tests override the default, `parseLimits`. */
-  readonly limits?: ThreadLimits;
+  readonly limits?: ProcessLimits;
 }
 
-/** Parses job files in a separate thread. */
+/** Parses job files in a separate process. */
 export class JobParser {
-  readonly #thread: BoundedThread<ParseRequest, ParseOutcome>;
+  readonly #process: BoundedProcess<ParseRequest, ParseOutcome>;
 
   constructor({ timers, limits = parseLimits }: ParserPorts) {
-    this.#thread = new BoundedThread(work, limits, timers);
+    this.#process = new BoundedProcess(work, limits, timers);
   }
 
   /**
-   * Resolves with the parsed job or its parse errors. Fails only if the thread is overloaded, stopping or has crashed.
+   * Resolves with the parsed job or its parse errors. Fails only if the process is overloaded, stopping or has crashed.
    */
   parse(request: ParseRequest): Promise<Result<ParseOutcome>> {
-    return this.#thread.ask(request);
+    return this.#process.ask(request);
   }
 
   close(): Promise<void> {
-    return this.#thread.close();
+    return this.#process.close();
   }
 }

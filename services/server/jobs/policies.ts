@@ -105,7 +105,7 @@ export class AdmissionPolicies {
 
   /**
    * Handles the changes of a namespace one after the other. Otherwise, two changes could each pass a rule and together
-   * violate it, and one team could fill the queue of the thread that all teams share.
+   * violate it, and one team could fill the queue of the process that all teams share.
    */
   async #inTurn<T>(namespace: string, work: () => Promise<Result<T>>): Promise<Result<T>> {
     const queue = this.#queues.get(namespace) ?? { last: Promise.resolve(), length: 0 };

@@ -2,7 +2,7 @@ import type { JobChange, PolicyViolation, Requester } from "#core/admission";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { type AdmissionPolicy, enforcementLevels, type Namespace } from "#core/model";
 import { encodedJob } from "#core/rpc";
-import { BoundedThread, type ThreadLimits, type ThreadWork } from "./bounded-thread.ts";
+import { BoundedProcess, type ProcessLimits, type ProcessWork } from "./bounded-process.ts";
 import type { EncodedChange, PolicyAnswer, PolicyRequest } from "./policy-messages.ts";
 
 /** The time limit for evaluating the admission policies of one level for one job. */
@@ -10,9 +10,9 @@ const EVALUATION_MS_MAX = 5000;
 /** The maximum number of namespaces that wait for the evaluation of their admission policies. */
 const WAITING_MAX = 256;
 
-const limits: ThreadLimits = { timeMs: EVALUATION_MS_MAX, oldHeapMib: 224, youngHeapMib: 32, waiting: WAITING_MAX };
+const limits: ProcessLimits = { timeMs: EVALUATION_MS_MAX, oldHeapMib: 224, youngHeapMib: 32, waiting: WAITING_MAX };
 
-const work: ThreadWork<PolicyAnswer> = {
+const work: ProcessWork<PolicyAnswer> = {
   entry: "services/server/jobs/policy-worker.js",
   waiting: "jobs are waiting for admission policies",
   broken: "the admission policies could not be evaluated",
@@ -22,12 +22,12 @@ const work: ThreadWork<PolicyAnswer> = {
   },
 };
 
-/** Evaluates admission policies in a separate thread, which starts when it is first needed. */
+/** Evaluates admission policies in a separate process, which starts when it is first needed. */
 export class PolicyEvaluator {
-  readonly #thread: BoundedThread<PolicyRequest, PolicyAnswer>;
+  readonly #process: BoundedProcess<PolicyRequest, PolicyAnswer>;
 
   constructor(timers: Timers) {
-    this.#thread = new BoundedThread(work, limits, timers);
+    this.#process = new BoundedProcess(work, limits, timers);
   }
 
   check(policy: AdmissionPolicy): Promise<Result<unknown>> {
@@ -64,7 +64,7 @@ export class PolicyEvaluator {
   }
 
   close(): Promise<void> {
-    return this.#thread.close();
+    return this.#process.close();
   }
 
   async #evaluateTogether(policies: readonly AdmissionPolicy[], change: EncodedChange): Promise<PolicyAnswer> {
@@ -76,7 +76,7 @@ export class PolicyEvaluator {
   }
 
   async #ask(request: PolicyRequest): Promise<PolicyAnswer> {
-    const answered = await this.#thread.ask(request);
+    const answered = await this.#process.ask(request);
     return answered.ok ? answered.value : answered;
   }
 }

@@ -2,7 +2,7 @@ import type { JobChange, PolicyViolation, Requester } from "#core/admission";
 import type { Result } from "#core/base";
 import type { AdmissionPolicy, Namespace } from "#core/model";
 
-/** A change to a job, as it is sent to the thread that evaluates policies. The jobs are in binary form. */
+/** A change to a job, as it is sent to the process that evaluates policies. The jobs are in binary form. */
 export interface EncodedChange {
   readonly operation: JobChange["operation"];
   readonly job: Uint8Array;

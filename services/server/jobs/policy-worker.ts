@@ -1,10 +1,10 @@
-/** The thread that evaluates admission policies. policy-evaluator.ts limits its time and memory. */
-import { parentPort } from "node:worker_threads";
+/** The process that evaluates admission policies. policy-evaluator.ts limits its time and memory. */
 import type { PolicyViolation } from "#core/admission";
 import { type AdmissionRule, readAdmissionRules, RuleInput, violationsOf } from "#core/admission-rules";
-import { assert, ok, orThrow, type Result } from "#core/base";
+import { ok, orThrow, type Result } from "#core/base";
 import { type AdmissionPolicy, Job } from "#core/model";
 import { decodeBinary } from "#core/wire";
+import { answerRequests } from "#integrations/worker-process";
 import type { EncodedChange, PolicyAnswer, PolicyRequest } from "./policy-messages.ts";
 
 /** The maximum number of compiled admission policies in the cache. */
@@ -40,8 +40,4 @@ function answer(request: PolicyRequest): PolicyAnswer {
   return ok(request.policies.flatMap((policy) => evaluate(policy, input)));
 }
 
-assert(parentPort !== null, "policy-worker.js runs as a worker thread");
-const port = parentPort;
-
-port.on("message", (request: PolicyRequest) => port.postMessage(answer(request)));
-port.postMessage("ready");
+answerRequests(answer);

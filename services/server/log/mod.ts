@@ -24,7 +24,6 @@ import { type Entry, packEntries, type RecoveredState, type SnapshotDescription 
 import { LogHandle, type LogListener, type PersistBatch } from "./handle.ts";
 import { RealDisk } from "./real-disk.ts";
 
-export { startWorker } from "./start-worker.ts";
 export { LogHandle, type PersistBatch } from "./handle.ts";
 export { RealDisk } from "./real-disk.ts";
 export { isOutOfSpace } from "./room.ts";

@@ -33,7 +33,7 @@ let neighbour: string;
 beforeAll(async () => {
   vi.stubEnv("VAULT_TOKEN", "secret of the agent");
   await region.start(true);
-  // The first policy starts the thread for admission policies. That start has a time limit, so trigger it before the
+  // The first policy starts the process for admission policies. That start has a time limit, so trigger it before the
   // concurrent tests load the machine.
   await region.put("/v1/admission/policy/first", admissionPolicy(""));
   volumeId = await createVolume(region, "data");

@@ -42,7 +42,7 @@ const ARCHIVE = ["application/x-gzip"];
 
 /**
  * Adds the member `Job` to the shape of a body. The handlers' own nouns do not describe the job, because they pass it
- * undecoded to the thread that checks it.
+ * undecoded to the process that checks it.
  */
 const withJob = (of: Struct): Shape => ({ of, members: { Job: { draft: model.Job } } });
 const overridable = {

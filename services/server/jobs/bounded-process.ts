@@ -1,6 +1,5 @@
-import type { Worker } from "node:worker_threads";
-import { err, failureOf, type Result, type TimerHandle, type Timers } from "#core/base";
-import { startWorker } from "#server/log";
+import { builtEntry, err, failureOf, type Result, type TimerHandle, type Timers } from "#core/base";
+import { type HeapLimits, type WorkerEnd, WorkerProcess } from "#integrations/worker-process";
 
 const START_MS = 10_000;
 /**
@@ -8,24 +7,22 @@ const START_MS = 10_000;
  * it in time.
  */
 const GRACE_MS = 25;
-/** The thread is terminated after it has been idle for this long, which frees its memory. */
+/** The process is terminated after it has been idle for this long, which frees its memory. */
 const IDLE_MS = 30_000;
 
 /** The time and memory that one request may take, and the number of requests that may wait. */
-export interface ThreadLimits {
+export interface ProcessLimits extends HeapLimits {
   readonly timeMs: number;
-  readonly oldHeapMib: number;
-  readonly youngHeapMib: number;
   readonly waiting: number;
 }
 
-/** Describes the work of a thread. */
-export interface ThreadWork<Answer> {
-  /** The built module that the thread runs. It posts "ready", and then an answer to each request. */
+/** Describes the work of a process. */
+export interface ProcessWork<Answer> {
+  /** The built module that the process runs. It calls `answerRequests`. */
   readonly entry: string;
   /** The error message for a full queue, without the leading count, such as "job files are waiting to be parsed". */
   readonly waiting: string;
-  /** The error text for a thread that fails. */
+  /** The error text for a process that fails. */
   readonly broken: string;
   /** Returns the answer to a request that reached its limit of time or memory. */
   readonly tooCostly: (limit: "time" | "memory") => Result<Answer>;
@@ -36,20 +33,20 @@ interface Task<Request, Answer> {
   readonly done: (outcome: Result<Answer>) => void;
 }
 
-/** Answers requests one after the other in a separate thread. If the thread does not answer in time, it is replaced. */
-export class BoundedThread<Request, Answer> {
-  readonly #work: ThreadWork<Answer>;
-  readonly #limits: ThreadLimits;
+/** Answers requests one after the other in a separate process. If the process does not answer in time, it is replaced. */
+export class BoundedProcess<Request extends object, Answer> {
+  readonly #work: ProcessWork<Answer>;
+  readonly #limits: ProcessLimits;
   readonly #timers: Timers;
   readonly #waiting: Task<Request, Answer>[] = [];
   #running: Task<Request, Answer> | undefined;
-  #worker: Worker | undefined;
+  #worker: WorkerProcess<Request, Answer> | undefined;
   #isReady = false;
   #isClosed = false;
-  /** Fires when the thread takes too long to start or to answer, or when it has been idle for too long. */
+  /** Fires when the process takes too long to start or to answer, or when it has been idle for too long. */
   #deadline: TimerHandle | undefined;
 
-  constructor(work: ThreadWork<Answer>, limits: ThreadLimits, timers: Timers) {
+  constructor(work: ProcessWork<Answer>, limits: ProcessLimits, timers: Timers) {
     this.#work = work;
     this.#limits = limits;
     this.#timers = timers;
@@ -57,7 +54,7 @@ export class BoundedThread<Request, Answer> {
 
   /**
    * Resolves with the answer, or with the result of `tooCostly` if the request exceeds a limit. Fails if the queue is
-   * full, the server is stopping, or the thread crashes.
+   * full, the server is stopping, or the process crashes.
    */
   ask(request: Request): Promise<Result<Answer>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the server is stopping"));
@@ -79,7 +76,7 @@ export class BoundedThread<Request, Answer> {
     this.#running = undefined;
     const worker = this.#worker;
     this.#worker = undefined;
-    await worker?.terminate();
+    await worker?.stop();
   }
 
   #next(): void {
@@ -89,9 +86,12 @@ export class BoundedThread<Request, Answer> {
     if (!this.#isReady) return;
     const task = this.#waiting.shift() as Task<Request, Answer>;
     this.#running = task;
-    this.#worker.postMessage(task.request, []);
     const end = (): void => this.#end(this.#work.tooCostly("time"));
-    this.#within(this.#limits.timeMs, () => this.#within(GRACE_MS, end));
+    // A busy server is slow to write a large request, and that must not count against the request's time limit.
+    this.#within(START_MS, () => this.#broke({ isOutOfMemory: false, reason: "the process did not read the request" }));
+    this.#worker.send(task.request, () => {
+      if (this.#running === task) this.#within(this.#limits.timeMs, () => this.#within(GRACE_MS, end));
+    });
   }
 
   #rest(): void {
@@ -99,38 +99,31 @@ export class BoundedThread<Request, Answer> {
   }
 
   #start(): void {
-    const { oldHeapMib, youngHeapMib } = this.#limits;
-    const resourceLimits = { maxOldGenerationSizeMb: oldHeapMib, maxYoungGenerationSizeMb: youngHeapMib };
-    const worker = startWorker(this.#work.entry, undefined, resourceLimits);
-    this.#worker = worker;
+    this.#worker = new WorkerProcess(builtEntry(import.meta.url, this.#work.entry), this.#limits, {
+      heard: (message) => this.#heard(message),
+      ended: (end) => this.#broke(end),
+    });
     this.#isReady = false;
-    worker.unref();
-    worker.on("message", (message: Answer | "ready") => this.#heard(worker, message));
-    worker.on("error", (error) => this.#broke(worker, error));
-    worker.on("exit", () => this.#broke(worker, new Error("the thread ended")));
-    this.#within(START_MS, () => this.#broke(worker, new Error("the thread did not start")));
+    this.#within(START_MS, () => this.#broke({ isOutOfMemory: false, reason: "the process did not start" }));
   }
 
-  #heard(worker: Worker, message: Answer | "ready"): void {
-    if (worker !== this.#worker) return;
+  #heard(message: Answer | "ready"): void {
     this.#deadline?.cancel();
     if (message !== "ready") return this.#finish({ ok: true, value: message });
     this.#isReady = true;
     this.#next();
   }
 
-  #broke(worker: Worker, error: unknown): void {
-    if (worker !== this.#worker) return;
-    const isFull = (error as NodeJS.ErrnoException).code === "ERR_WORKER_OUT_OF_MEMORY";
-    const outcome = isFull
+  #broke({ isOutOfMemory, reason }: WorkerEnd): void {
+    const outcome = isOutOfMemory
       ? this.#work.tooCostly("memory")
-      : err("internal", this.#work.broken, { cause: failureOf(error) });
-    // If the thread failed before it got a request, the oldest waiting request gets the error.
+      : err("internal", this.#work.broken, { cause: failureOf(new Error(reason)) });
+    // If the process failed before it got a request, the oldest waiting request gets the error.
     this.#running ??= this.#waiting.shift();
     this.#end(outcome);
   }
 
-  /** Answers the current request and terminates its thread. */
+  /** Answers the current request and terminates its process. */
   #end(outcome: Result<Answer>): void {
     this.#drop();
     this.#finish(outcome);
@@ -147,7 +140,7 @@ export class BoundedThread<Request, Answer> {
     this.#deadline?.cancel();
     const worker = this.#worker;
     this.#worker = undefined;
-    void worker?.terminate();
+    void worker?.stop();
   }
 
   #within(delayMs: number, run: () => void): void {
