@@ -17,7 +17,7 @@ export { type DecimalDigits, decimalExpansion, formatDecimal } from "./decimal.t
 export { formatDuration, parseDuration } from "./duration.ts";
 export { splitHostAndPort } from "./host-and-port.ts";
 export { isTimeZone, nextLaunchMs } from "./next-launch.ts";
-export { compileRegex, escapeRegex, type Regex, type RegexMatch } from "./regex.ts";
+export { compileRegex, escapeRegex, type Regex, type RegexMatch, type ReplacementMeter } from "./regex.ts";
 export {
   compareVersions,
   parseSemver,

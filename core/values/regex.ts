@@ -8,6 +8,16 @@ import { type Assertion, isWordCharacter, parseRegex, RegexFault } from "./regex
  */
 export type RegexMatch = readonly number[];
 
+/** Lets the caller limit the cost of a replacement. Both functions may throw. */
+export interface ReplacementMeter {
+  readonly onWork: (work: number) => void;
+  /** Receives the length of each part of the result before that part is added. */
+  readonly onText: (length: number) => void;
+}
+
+/** A part of a replacement: literal text, or the number of a group. */
+type Piece = string | number;
+
 const PATTERN_MAX = 10_000;
 
 /** Compiles a pattern in RE2's syntax. The failure says what is wrong with the pattern. */
@@ -80,19 +90,16 @@ export class Regex {
   }
 
   /** Replaces all matches. `$1`, `${1}`, `$name` and `${name}` stand for groups, and `$$` for a dollar sign. */
-  replaceAll(text: string, replacement: string, onWork?: (work: number) => void): string {
-    return this.replaceAllWith(text, (match) => this.expand(replacement, text, match), onWork);
+  replaceAll(text: string, replacement: string, meter?: ReplacementMeter): string {
+    // The parts at odd positions are the references.
+    const parts = replacement.split(/(\$(?:\$|\{\w+\}|\w+))/);
+    const pieces = parts.map((part, at) => (at % 2 === 0 ? part : this.resolve(part))).filter((piece) => piece !== "");
+    return this.replace(text, pieces, meter);
   }
 
-  replaceAllWith(text: string, replace: (match: RegexMatch) => string, onWork?: (work: number) => void): string {
-    let result = "";
-    let at = 0;
-    for (const match of this.findAll(text, Infinity, onWork)) {
-      const [start, end] = match as [number, number];
-      result += text.slice(at, start) + replace(match);
-      at = end;
-    }
-    return result + text.slice(at);
+  /** Replaces all matches with a text in which `$` has no special meaning. */
+  replaceAllLiterally(text: string, replacement: string, meter?: ReplacementMeter): string {
+    return this.replace(text, [replacement], meter);
   }
 
   /** Returns the text of a group, or an empty string if the group did not participate in the match. */
@@ -101,16 +108,29 @@ export class Regex {
     return start < 0 ? "" : text.slice(start, match[index * 2 + 1]);
   }
 
-  private expand(template: string, text: string, match: RegexMatch): string {
-    return template.replace(
-      /\$(?:\$|\{([A-Za-z0-9_]+)\}|([A-Za-z0-9_]+))/g,
-      (whole, braced?: string, bare?: string) => {
-        const name = braced ?? bare;
-        if (name === undefined) return whole === "$$" ? "$" : whole;
-        const index = /^\d+$/.test(name) ? Number(name) : this.groupNames.indexOf(name);
-        return index < 0 ? "" : this.group(text, match, index);
-      },
-    );
+  private resolve(reference: string): Piece {
+    if (reference === "$$") return "$";
+    const name = reference.replace(/[${}]/g, "");
+    const index = /^\d+$/.test(name) ? Number(name) : this.groupNames.indexOf(name);
+    return index < 0 ? "" : index;
+  }
+
+  private replace(text: string, pieces: readonly Piece[], meter?: ReplacementMeter): string {
+    let result = "";
+    const append = (part: string): void => {
+      meter?.onText(part.length);
+      result += part;
+    };
+    let at = 0;
+    // Pieces count as work, because references to empty groups take time without adding any text.
+    for (const match of this.findAll(text, Infinity, (work) => meter?.onWork(work + pieces.length))) {
+      const [start, end] = match as [number, number];
+      append(text.slice(at, start));
+      for (const piece of pieces) append(typeof piece === "string" ? piece : this.group(text, match, piece));
+      at = end;
+    }
+    append(text.slice(at));
+    return result;
   }
 }
 

@@ -101,3 +101,8 @@ test.each([
 ])("%s is %j", (text, expected) => {
   expect(computed(text)).toBe(expected);
 });
+
+test("regex_replace refuses a huge result before it builds it", () => {
+  const call = `regex_replace("${"a".repeat(50_000)}", "a+", "${"$0".repeat(20_000)}")`;
+  expect(() => computed(call)).toThrow("more text than allowed");
+});

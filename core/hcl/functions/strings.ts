@@ -99,8 +99,8 @@ function regexReplace(text: string, pattern: string, replacement: string, budget
   const regex = compiled(pattern);
   budget.step(Math.ceil((text.length * regex.size) / 50));
   // Each of many matches may read to the end of the text, so the actual work is counted match by match.
-  const charge = (work: number): void => budget.step(1 + (work >> 3));
-  return made(regex.replaceAll(text, replacement, charge), budget);
+  const onWork = (work: number): void => budget.step(1 + (work >> 3));
+  return stringValue(regex.replaceAll(text, replacement, { onWork, onText: (length) => budget.text(length) }));
 }
 
 function join(separator: string, lists: readonly Value[], budget: Budget): Value {

@@ -1,4 +1,4 @@
-import { compileRegex, type Regex, type RegexMatch } from "#core/values";
+import { compileRegex, type Regex, type RegexMatch, type ReplacementMeter } from "#core/values";
 import type { TemplateFunction } from "../evaluation/function.ts";
 import type { Session } from "../session/session.ts";
 import { refuse } from "../syntax/fault.ts";
@@ -59,8 +59,19 @@ export function replaceText(value: string, from: string, to: string, session: Se
   return parts.join(to);
 }
 
-export function splitText(value: string, separator: string): string[] {
+const PARTS_PER_STEP = 4;
+
+/** Counts the parts as steps before it creates them, because they need much more memory than the text. */
+export function splitText(value: string, separator: string, session: Session): string[] {
+  const count = separator === "" ? value.length : occurrences(value, separator);
+  session.step(Math.floor(count / PARTS_PER_STEP));
   return separator === "" ? Array.from(value) : value.split(separator);
+}
+
+function occurrences(value: string, part: string): number {
+  let count = 0;
+  for (let at = value.indexOf(part); at !== -1; at = value.indexOf(part, at + part.length)) count += 1;
+  return count;
 }
 
 export function pattern(source: string, session: Session): Regex {
@@ -76,8 +87,18 @@ export function pattern(source: string, session: Session): Regex {
  */
 const WORK_SHIFT = 3;
 
-export function charge(session: Session): (work: number) => void {
+function charge(session: Session): (work: number) => void {
   return (work) => session.step(1 + (work >> WORK_SHIFT));
+}
+
+/** Returns the limits for one call that replaces the matches of a pattern. */
+export function replacementMeter(session: Session): ReplacementMeter {
+  let size = 0;
+  const onText = (length: number): void => {
+    size += length;
+    if (size > session.limits.outputMax) refuse("the replaced text is too long");
+  };
+  return { onWork: charge(session), onText };
 }
 
 /** Finds at most `limit` matches and counts the work as steps. */
@@ -95,14 +116,14 @@ function indent(spaces: number, value: string, session: Session): string {
   return value.endsWith("\n") ? `${shown}\n` : shown;
 }
 
-function split(separator: string, value: string): Value {
+function split(separator: string, value: string, session: Session): Value {
   const trimmed = trimSpace(value);
-  return strings(trimmed === "" ? [] : splitText(trimmed, separator));
+  return strings(trimmed === "" ? [] : splitText(trimmed, separator, session));
 }
 
-function splitToMap(pairSeparator: string, keySeparator: string, value: string): Value {
+function splitToMap(pairSeparator: string, keySeparator: string, value: string, session: Session): Value {
   const made = new GoMap(stringMap);
-  for (const part of listOf(split(pairSeparator, value)) as readonly string[]) {
+  for (const part of listOf(split(pairSeparator, value, session)) as readonly string[]) {
     const at = part.indexOf(keySeparator);
     if (at === -1 || keySeparator === "") continue;
     made.entries.set(trimSpace(part.slice(0, at)), trimSpace(part.slice(at + keySeparator.length)));
@@ -126,14 +147,14 @@ export const textFunctions: readonly TemplateFunction[] = [
     "string; string",
     "[]string",
     "splits a string at a separator, after removing the spaces around the string",
-    ([separator, value]) => split(text(separator), text(value)),
+    ([separator, value], session) => split(text(separator), text(value), session),
   ),
   declare(
     "splitToMap",
     "string; string; string",
     "map[string]string",
     "splits a string into pairs at the first separator, and each pair at the second",
-    (args) => splitToMap(text(args[0]), text(args[1]), text(args[2])),
+    (args, session) => splitToMap(text(args[0]), text(args[1]), text(args[2]), session),
   ),
   declare(
     "replaceAll",
@@ -147,7 +168,8 @@ export const textFunctions: readonly TemplateFunction[] = [
     "string; string; string",
     "string",
     "replaces every match of a regular expression; $1 and ${name} insert groups",
-    ([source, to, value], session) => pattern(text(source), session).replaceAll(text(value), text(to), charge(session)),
+    ([source, to, value], session) =>
+      pattern(text(source), session).replaceAll(text(value), text(to), replacementMeter(session)),
   ),
   declare(
     "regexMatch",

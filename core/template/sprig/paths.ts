@@ -1,7 +1,7 @@
 import type { TemplateFunction } from "../evaluation/function.ts";
 import { base32Encode, base64Encode, decodeBytes } from "../format/base-encoding.ts";
 import { intValue, text } from "../functions/define.ts";
-import { charge, matches, pattern } from "../functions/text.ts";
+import { matches, pattern, replacementMeter } from "../functions/text.ts";
 import type { Session } from "../session/session.ts";
 import { refuse } from "../syntax/fault.ts";
 import { textOfBytes } from "../values/bytes.ts";
@@ -105,7 +105,8 @@ const expressions: readonly TemplateFunction[] = [
     "string; string; string",
     "string",
     "replaces every match; $1 inserts a group",
-    ([source, value, to], session) => pattern(text(source), session).replaceAll(text(value), text(to), charge(session)),
+    ([source, value, to], session) =>
+      pattern(text(source), session).replaceAll(text(value), text(to), replacementMeter(session)),
   ),
   ...both(
     regex,
@@ -114,7 +115,7 @@ const expressions: readonly TemplateFunction[] = [
     "string",
     "replaces every match; $1 has no special meaning",
     ([source, value, to], session) =>
-      pattern(text(source), session).replaceAllWith(text(value), () => text(to), charge(session)),
+      pattern(text(source), session).replaceAllLiterally(text(value), text(to), replacementMeter(session)),
   ),
   ...both(
     regex,

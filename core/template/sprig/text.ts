@@ -56,8 +56,8 @@ function numbered(parts: readonly string[]): GoMap {
   );
 }
 
-function splitAtMost(separator: string, count: number, value: string): string[] {
-  const parts = splitText(value, separator);
+function splitAtMost(separator: string, count: number, value: string, session: Session): string[] {
+  const parts = splitText(value, separator, session);
   if (count === 0) return [];
   if (count < 0 || parts.length <= count) return parts;
   return [...parts.slice(0, count - 1), parts.slice(count - 1).join(separator)];
@@ -197,18 +197,18 @@ export const sprigText: readonly TemplateFunction[] = [
     "string; string",
     "map[string]string",
     "splits a string at a separator; the parts have the keys _0, _1, …",
-    ([separator, value]) => numbered(splitText(text(value), text(separator))),
+    ([separator, value], session) => numbered(splitText(text(value), text(separator), session)),
   ),
-  declare("splitList", "string; string", "[]string", "splits a string at a separator", ([separator, value]) =>
-    strings(splitText(text(value), text(separator))),
+  declare("splitList", "string; string", "[]string", "splits a string at a separator", ([separator, value], session) =>
+    strings(splitText(text(value), text(separator), session)),
   ),
   declare(
     "splitn",
     "string; int; string",
     "map[string]string",
     "splits a string into at most a number of parts with the keys _0, _1, …",
-    ([separator, count, value]) =>
-      numbered(splitAtMost(text(value) === "" ? "\u0000" : text(separator), intValue(count), text(value))),
+    ([separator, count, value], session) =>
+      numbered(splitAtMost(text(value) === "" ? "\u0000" : text(separator), intValue(count), text(value), session)),
   ),
   declare("join", "string; any", "string", "joins the elements of a list with a separator", ([separator, list]) =>
     textsOf(list).join(text(separator)),
