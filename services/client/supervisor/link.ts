@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
+import { PipeGuard } from "./pipe-guard.ts";
 import {
   isPrivate,
   readNumber,
@@ -28,7 +29,7 @@ import {
   type RunRequest,
   type RunStatus,
 } from "./protocol.ts";
-import { killSupervisor, type SpawnedSupervisor, spawnSupervisor } from "./spawn.ts";
+import { currentSupervisors, killSupervisor, type SpawnedSupervisor, spawnSupervisor } from "./spawn.ts";
 
 export interface SupervisorLinkOptions {
   /** Only the agent's user may enter this directory. It continues to exist when the agent exits. */
@@ -43,6 +44,8 @@ export interface SupervisorLinkOptions {
 export interface RunListener {
   exited(exit: RunExit): void;
   outputLost?(bytes: number, cause: string): void;
+  /** Receives a message for the owner of the task. */
+  noticed?(message: string): void;
 }
 
 interface Pending {
@@ -84,6 +87,7 @@ const PENDING_MAX = 20_000;
 export class SupervisorLink {
   readonly #options: SupervisorLinkOptions;
   readonly #places: SupervisorPlaces;
+  readonly #guard: PipeGuard;
   readonly #pending = new Map<number, Pending>();
   readonly #listeners = new Map<string, RunListener>();
   #socket: Socket | undefined;
@@ -98,6 +102,8 @@ export class SupervisorLink {
   constructor(options: SupervisorLinkOptions) {
     this.#options = options;
     this.#places = supervisorPlaces(options.directory);
+    const notify = (runId: string, message: string) => this.#listeners.get(runId)?.noticed?.(message);
+    this.#guard = new PipeGuard(this.#places.runs, options.logger, notify);
   }
 
   /** Whether there are any runs. This does not start a supervisor. */
@@ -216,6 +222,7 @@ export class SupervisorLink {
   /** Closes the connection. The supervisor and its runs continue. */
   close(): void {
     this.#isClosed = true;
+    this.#guard.close();
     this.#socket?.destroy();
     for (const id of this.#pending.keys()) this.#settle(id, err("unavailable", "the agent is stopping"));
   }
@@ -299,6 +306,8 @@ export class SupervisorLink {
   }
 
   async #connectNow(): Promise<Result<void>> {
+    // A supervisor that waits for a locked pipe cannot even answer the greeting.
+    for (const { pid } of currentSupervisors(this.#places)) this.#guard.watch(pid);
     const reached = (await this.#reach()) ?? (await this.#startAndReach());
     if (reached === undefined || this.#isClosed) {
       reached?.socket.destroy();
@@ -318,6 +327,7 @@ export class SupervisorLink {
         // One that is still starting has not recorded its identity yet.
         this.#spawned?.kill();
         spawned = this.#spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
+        this.#guard.watch(spawned.pid);
       }
       await sleep(this.#options.timers, CONNECT_EVERY_MS);
       const reached = await this.#reach();

@@ -7,5 +7,6 @@ export { bundlePlaces, CONTAINER_INIT } from "./container.ts";
 export { type RunListener, SupervisorLink } from "./link.ts";
 export { findTool, isPrivate, supervisorPlaces } from "./places.ts";
 export type { OutputRules, RunExit, RunRequest, RunStatus } from "./protocol.ts";
+export { processesOfRun } from "./run.ts";
 export { WatchdogLink } from "./watchdog-link.ts";
 export type { GuardedRun } from "./watchdog.ts";

@@ -14,6 +14,7 @@ import {
   identify,
   isSame,
   type ProcessIdentity,
+  type ProcessSet,
   processStat,
   sendSignal,
   sendToGroup,
@@ -405,6 +406,17 @@ function explainSpawn(cwd: string, failure: Error): string {
     if (code === "ENOENT") return `the folder ${cwd} does not exist`;
     return `the agent cannot enter ${cwd} (${code}); set the task's work_dir to a folder that the agent's user may enter`;
   }
+}
+
+/** Returns the processes of a run according to its files, which needs no answer from the supervisor. */
+export function recordedProcesses(runs: string, runId: string): ProcessSet | undefined {
+  const read = readRecord(runPlaces(runs, runId), runId);
+  return read.ok && read.value.boot === bootId() ? processesOfRun(read.value) : undefined;
+}
+
+export function processesOfRun(run: Pick<RunStatus, "cgroup" | "shell" | "task">): ProcessSet | undefined {
+  if (run.cgroup !== undefined) return { kind: "cgroup", cgroup: run.cgroup };
+  return run.shell ? { kind: "group", first: run.shell, member: run.task } : undefined;
 }
 
 /** Reads the record of a run, or its copy if the record is damaged or missing. */

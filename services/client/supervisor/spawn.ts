@@ -12,6 +12,7 @@ const SIGKILL = 9;
 
 /** A supervisor that this agent has started. It may have exited since. */
 export interface SpawnedSupervisor {
+  readonly pid: number | undefined;
   readonly hasEnded: boolean;
   /** Returns the inherited connection, once, if the supervisor has asked for it to be used. */
   takeConnection(): Socket | undefined;
@@ -44,6 +45,7 @@ export function spawnSupervisor(entry: string, places: SupervisorPlaces): Spawne
   child.unref();
   if (log !== "ignore") closeSync(log);
   return {
+    pid: child.pid,
     get hasEnded() {
       return hasEnded;
     },
@@ -72,10 +74,14 @@ function openLog(path: string): number | "ignore" {
 
 /** Kills the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */
 export function killSupervisor(places: SupervisorPlaces): ProcessIdentity | undefined {
+  const found = currentSupervisors(places);
+  for (const supervisor of found) sendSignal(supervisor, SIGKILL);
+  return found[0];
+}
+
+export function currentSupervisors(places: SupervisorPlaces): ProcessIdentity[] {
   const read = readChecked(places.self, { current: 1, oldest: 1 });
   const recorded = read.ok ? (read.value?.body as ProcessIdentity | undefined) : undefined;
   // The file may have been deleted, or may still name an earlier supervisor because the disk refuses writes.
-  const found = recorded && isSame(recorded) ? [recorded] : findSupervisors(places.runs);
-  for (const supervisor of found) sendSignal(supervisor, SIGKILL);
-  return found[0];
+  return recorded && isSame(recorded) ? [recorded] : findSupervisors(places.runs);
 }

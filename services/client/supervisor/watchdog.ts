@@ -36,7 +36,7 @@ export class Watchdog {
       if (uptimeMs < deadlineMs || processes === undefined) continue;
       this.#runs.delete(runId);
       if (isAlive(processes)) killed.push(runId);
-      kill(processes);
+      killProcesses(processes);
     }
     return killed;
   }
@@ -48,7 +48,7 @@ function isAlive(processes: ProcessSet): boolean {
     : hasGroup(processes.first, processes.member);
 }
 
-function kill(processes: ProcessSet): void {
+export function killProcesses(processes: ProcessSet): void {
   if (processes.kind === "cgroup") void removeCgroup(processes.cgroup);
   else if (processes.kind === "container") sendSignal(processes.first, SIGKILL);
   else if (isAlive(processes)) sendToRecentGroup(processes.first, SIGKILL);

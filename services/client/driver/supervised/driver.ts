@@ -18,7 +18,7 @@ import {
   type TaskUsage,
 } from "#client/driver/contract";
 import { type ProcessSet, signalNumber } from "#client/process";
-import type { OutputRules, RunListener, RunRequest, RunStatus } from "#client/supervisor";
+import { type OutputRules, processesOfRun, type RunListener, type RunRequest, type RunStatus } from "#client/supervisor";
 import { binaryCandidates, findBinary, makeExecutable } from "./binary.ts";
 import { readExecContext, runBesideTask } from "./commands.ts";
 import { prefixOf, type ExecContext } from "./host.ts";
@@ -82,9 +82,7 @@ export abstract class SupervisedDriver implements Driver {
   }
 
   processesOf(runId: string): ProcessSet | undefined {
-    const { cgroup, shell, task } = this.#runs.get(runId) ?? {};
-    if (cgroup !== undefined) return { kind: "cgroup", cgroup };
-    return shell ? { kind: "group", first: shell, member: task } : undefined;
+    return processesOfRun(this.#runs.get(runId) ?? {});
   }
 
   /** Sends a signal to a run. If this system does not know the name of the signal, SIGINT is sent, as in Nomad. */
@@ -163,6 +161,7 @@ export abstract class SupervisedDriver implements Driver {
 export function listenerOf(runId: string, watcher: RunWatcher): RunListener {
   return {
     exited: (exit) => watcher.exited({ oomKilled: false, ...exit }),
+    noticed: (message) => watcher.noticed(message),
     outputLost: (bytes, cause) => watcher.noticed(`${bytes} bytes of output were lost: ${cause} (run ${runId})`),
   };
 }
