@@ -25,9 +25,9 @@ async function start(code: string) {
   const parent = spawn(process.execPath, ["--title=secret", "parent.mjs"], { cwd, env: { TOKEN: "secret" } });
   onTestFinished(() => {
     parent.kill("SIGKILL");
-    rmSync(cwd, { recursive: true });
+    rmSync(cwd, { recursive: true, force: true });
   });
-  return { parent, report: JSON.parse(String(await once(parent.stdout, "data"))) as unknown };
+  return { cwd, parent, report: JSON.parse(String(await once(parent.stdout, "data"))) as unknown };
 }
 
 function read(pid: unknown, file: string): string {
@@ -54,8 +54,9 @@ test("a worker inherits no secrets, dumps no core, and is out of the terminal's 
   expect(Number(session)).toBe(pid);
 });
 
-test("a busy worker ends when its parent is killed", async () => {
-  const { parent, report: pid } = await start(BUSY);
+test("a busy worker ends when its parent is killed, even if its folder is gone", async () => {
+  const { cwd, parent, report: pid } = await start(BUSY);
+  rmSync(cwd, { recursive: true });
   expect(read(pid, "cmdline")).toContain("child.mjs");
   parent.kill("SIGKILL");
   await until("the worker has ended", () => read(pid, "cmdline") === "");
