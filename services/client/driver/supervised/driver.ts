@@ -18,7 +18,13 @@ import {
   type TaskUsage,
 } from "#client/driver/contract";
 import { type ProcessSet, signalNumber } from "#client/process";
-import { type OutputRules, processesOfRun, type RunListener, type RunRequest, type RunStatus } from "#client/supervisor";
+import {
+  type OutputRules,
+  processesOfRun,
+  type RunListener,
+  type RunRequest,
+  type RunStatus,
+} from "#client/supervisor";
 import { binaryCandidates, findBinary, makeExecutable } from "./binary.ts";
 import { readExecContext, runBesideTask } from "./commands.ts";
 import { prefixOf, type ExecContext } from "./host.ts";
