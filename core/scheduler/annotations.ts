@@ -1,8 +1,8 @@
 import { DesiredUpdates, type PlanAnnotations } from "#core/model";
 import { empty } from "#core/schema";
-import type { Store } from "#core/store";
+import { stopReasons, type Store } from "#core/store";
 import type { GroupPlan } from "./reconcile.ts";
-import { reasons, type Stop } from "./stops.ts";
+import type { Stop } from "./stops.ts";
 import type { SystemGroupPlan } from "./system.ts";
 
 export function annotationsOf(
@@ -28,7 +28,7 @@ export function stopCounts(
 export function desiredUpdates(plan: GroupPlan | SystemGroupPlan, preemptions: number): DesiredUpdates {
   const isSystem = "pace" in plan;
   const missing = isSystem ? plan.missing.length + plan.steps.length - plan.destructive.length : 0;
-  const leaving = plan.stop.filter(({ description }) => description === reasons.migrated).length;
+  const leaving = plan.stop.filter(({ description }) => description === stopReasons.migrated).length;
   // Allocations of a system job leave a node without being replaced.
   const migrate = Math.min(leaving, plan.place.length);
   const baselines = plan.canaries.filter(({ job }) => job).length;

@@ -1,10 +1,10 @@
 import type { Job, TaskGroup } from "#core/model";
-import type { Store } from "#core/store";
+import { stopReasons, type Store } from "#core/store";
 import type { Departures } from "./departures.ts";
 import { freeNames, ownNamesFirst } from "./names.ts";
 import type { Place } from "./placements.ts";
 import { isOnTrial, type Pace, type Rollout } from "./rollout.ts";
-import { reasons, type Stop, stopOf } from "./stops.ts";
+import { type Stop, stopOf } from "./stops.ts";
 
 /** The changes to the canaries of a group and to its baseline. */
 interface CanaryChanges {
@@ -58,7 +58,7 @@ export function planCanaries(store: Store, kept: readonly number[], situation: S
       ...fill(rollout.canaries, pace.canaries, 0),
       ...fill(rollout.baselines, baselines, firstName, pace.baseline?.job),
     ],
-    stop: [...departures.stops(moving), ...needless.map((slot) => stopOf(store, slot, reasons.notNeeded))],
+    stop: [...departures.stops(moving), ...needless.map((slot) => stopOf(store, slot, stopReasons.notNeeded))],
     staying,
     moving,
     isWanted,

@@ -1,7 +1,7 @@
-import { isMigrating, isNodeLost, type Store } from "#core/store";
+import { isMigrating, isNodeLost, stopReasons, type Store } from "#core/store";
 import { isFinishing, isGivenUp, isReplacedWhileAbsent, isWindingDown, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
-import { reasons, type Stop, stopOf } from "./stops.ts";
+import { type Stop, stopOf } from "./stops.ts";
 
 /** Says which allocations of a job cannot keep running where they are. */
 export class Departures {
@@ -48,9 +48,9 @@ export class Departures {
   #stop(slot: number): Stop {
     if (this.#broken.now.has(slot)) {
       const isLive = this.#store.allocations.isLiveAt(slot);
-      const { rescheduled: description } = reasons;
+      const { rescheduled: description } = stopReasons;
       return isLive ? stopOf(this.#store, slot, description) : { slot, description, clientStatus: null };
     }
-    return stopOf(this.#store, slot, isNodeLost(this.#store, slot) ? reasons.lost : reasons.migrated);
+    return stopOf(this.#store, slot, isNodeLost(this.#store, slot) ? stopReasons.lost : stopReasons.migrated);
   }
 }

@@ -14,7 +14,7 @@ export { runningDescription } from "./rollout.ts";
 export type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 export { type Decision, schedule, scheduleInSteps } from "./schedule.ts";
 export { filterInSteps, withoutPauses } from "./steps.ts";
-export { reasons as stopReasons, type Stop } from "./stops.ts";
+export type { Stop } from "./stops.ts";
 export { evictablePriority, mayEvict } from "./victims.ts";
 export { allowsAccess, type VolumeFault, VolumeNeeds } from "./volumes.ts";
 export type { MissingNetwork } from "./networks.ts";

@@ -1,6 +1,6 @@
 import type { Job } from "#core/model";
-import { groupOf, type Store } from "#core/store";
-import { holdsName, lacksReplacement, leftBehind } from "./reconcile.ts";
+import { groupOf, lacksReplacement, type Store } from "#core/store";
+import { holdsName, leftBehind } from "./reconcile.ts";
 import { isOnTrial, rolloutOf } from "./rollout.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import { groupOf, isOutOfReach, type Store, worksFromMs } from "#core/store";
+import { groupOf, isOutOfReach, lacksReplacement, stopReasons, type Store, worksFromMs } from "#core/store";
 import { type Reunion, reunite } from "./absence.ts";
 import type { Baseline } from "./baseline.ts";
 import { noCanaries, planCanaries } from "./canaries.ts";
@@ -11,7 +11,7 @@ import { type Delayed, findBroken, type Moment } from "./reschedule.ts";
 import type { Residence } from "./residence.ts";
 import { hasRollout, isOnTrial, type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
 import { withoutPauses } from "./steps.ts";
-import { reasons, type Stop, stopOf } from "./stops.ts";
+import { type Stop, stopOf } from "./stops.ts";
 
 /** The changes to the allocations of one group. Allocations are named by their slots. */
 export interface GroupPlan {
@@ -107,7 +107,7 @@ export function reconcileGroup(
     canaries: canaries.place,
     stop: [
       ...departures.stops(replaced),
-      ...notNeeded.map((slot) => stopOf(store, slot, reasons.notNeeded)),
+      ...notNeeded.map((slot) => stopOf(store, slot, stopReasons.notNeeded)),
       ...canaries.stop,
       ...reunionStops(store, reunion),
     ],
@@ -131,8 +131,8 @@ function without(slots: readonly number[], removed: readonly number[]): Set<numb
 
 function reunionStops(store: Store, { needless, lost }: Reunion): Stop[] {
   return [
-    ...needless.map((slot) => stopOf(store, slot, reasons.reunited)),
-    ...lost.map((slot) => stopOf(store, slot, reasons.lost)),
+    ...needless.map((slot) => stopOf(store, slot, stopReasons.reunited)),
+    ...lost.map((slot) => stopOf(store, slot, stopReasons.lost)),
   ];
 }
 
@@ -162,23 +162,6 @@ function scaledAway({ allocations }: Store, { count }: TaskGroup, slots: readonl
     const nameIndex = allocations.columns.nameIndex.get(slot);
     return nameIndex >= count && nameIndex < allocations.versionAt(slot).group.count;
   });
-}
-
-const replacedLater: ReadonlySet<string> = new Set([
-  reasons.lost,
-  reasons.migrated,
-  reasons.updated,
-  reasons.rescheduled,
-]);
-
-/** Whether an allocation was stopped to be replaced, or evicted by a more important job, and has no replacement. */
-export function lacksReplacement(store: Store, slot: number): boolean {
-  const { allocations } = store;
-  const desired = allocations.desiredAt(slot);
-  if (allocations.columns.isReplaced.get(slot) === 1) return false;
-  // A node reports an allocation as lost after stopping it because no server could be reached.
-  if (desired === "run") return allocations.clientAt(slot) === "lost";
-  return desired === "evict" || replacedLater.has(store.controlAt(slot).desiredDescription);
 }
 
 /** Finds the allocations of one group whose replacements have found no room yet. The newest come first. */

@@ -14,7 +14,7 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { finishedWorkFinder, type Store, UsageChanges } from "#core/store";
+import { finishedWorkFinder, stopReasons, type Store, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
 import { canStay } from "./can-stay.ts";
@@ -45,7 +45,7 @@ import {
 } from "./rollout.ts";
 import { staggerFollowUps } from "./stagger.ts";
 import { eachInSteps, type Steps, withoutPauses } from "./steps.ts";
-import { reasons, type Stop, stopAll, stopOf, unconfirmedCompletions, unconfirmedStops } from "./stops.ts";
+import { type Stop, stopAll, stopOf, unconfirmedCompletions, unconfirmedStops } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
@@ -314,7 +314,7 @@ class Scheduling {
   *#stopGroup(plan: GroupPlan): Steps<void> {
     yield;
     yield* eachInSteps(plan.stop, (stop) => this.#stop(stop));
-    yield* eachInSteps(plan.destructive, (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)));
+    yield* eachInSteps(plan.destructive, (slot) => this.#stop(stopOf(this.#store, slot, stopReasons.updated)));
   }
 
   /** Stops the allocations of groups that the job no longer has. */
@@ -373,7 +373,7 @@ class Scheduling {
       context,
       preemptions: this.#preemptions,
       quota: this.#quota,
-      replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
+      replace: (slot) => this.#stop(stopOf(this.#store, slot, stopReasons.updated)),
       keep: (slot, fit) => this.#keep(slot, fit, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
       placementOf: (fit, given, previous) => placementFor(this.#store, fit, given, previous),
@@ -390,7 +390,7 @@ class Scheduling {
   #keep(slot: number | undefined, fit: Fit, context: FitContext): void {
     const { allocations } = this.#store;
     const stop = slot === undefined ? undefined : this.#stopped.get(slot);
-    if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return;
+    if (slot === undefined || stop?.description !== stopReasons.updated || stop.clientStatus !== null) return;
     if (!allocations.isLiveAt(slot) || !canStay(slot, fit, context) || this.#quota?.keep(slot) === false) return;
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
     this.#changes.take(node, usage);

@@ -1,5 +1,5 @@
 import type { ClientStatus, DesiredStatus } from "#core/model";
-import { isNodeLost, isStopping, type Store } from "#core/store";
+import { isNodeLost, isStopping, stopReasons, type Store } from "#core/store";
 import { isFinishing, isGivenUp, whereaboutsOf } from "./absence.ts";
 
 export interface Stop {
@@ -11,22 +11,11 @@ export interface Stop {
   readonly desiredStatus?: DesiredStatus;
 }
 
-export const reasons = {
-  notNeeded: "alloc not needed due to job update",
-  jobStopped: "alloc not needed due to job update",
-  updated: "alloc is being updated due to job update",
-  lost: "alloc is lost since its node is down",
-  finished: "alloc had finished its work when its node went down",
-  migrated: "alloc is being migrated",
-  rescheduled: "alloc was rescheduled because it failed",
-  reunited: "alloc not needed due to disconnected client reconnect",
-} as const;
-
 /** Stops everything that still runs, because the job was stopped or no longer exists. */
 export function stopAll(store: Store, slots: readonly number[]): Stop[] {
   return slots
     .filter((slot) => store.allocations.isLiveAt(slot))
-    .map((slot) => stopOf(store, slot, reasons.jobStopped));
+    .map((slot) => stopOf(store, slot, stopReasons.jobStopped));
 }
 
 /** Stops an allocation. It counts as lost if its node cannot report how it ended. */
@@ -55,5 +44,5 @@ export function unconfirmedCompletions(store: Store, slots: readonly number[], n
   return slots
     .filter((slot) => store.allocations.isLiveAt(slot) && isGivenUp(store, slot, whereaboutsOf(store, slot, nowMs)))
     .filter((slot) => isFinishing(store, slot))
-    .map((slot) => ({ slot, description: reasons.finished, clientStatus: "complete", desiredStatus: "run" }));
+    .map((slot) => ({ slot, description: stopReasons.finished, clientStatus: "complete", desiredStatus: "run" }));
 }

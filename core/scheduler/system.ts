@@ -1,12 +1,12 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import type { Store } from "#core/store";
+import { stopReasons, type Store } from "#core/store";
 import { whereaboutsOf } from "./absence.ts";
 import { Departures } from "./departures.ts";
 import { type Circumstances, type GroupPlan, kindFinder, sortByUpdate, worstFirst } from "./reconcile.ts";
 import { findBroken } from "./reschedule.ts";
 import type { Rollout } from "./rollout.ts";
 import { eachInSteps, filterInSteps, type Steps } from "./steps.ts";
-import { reasons, type Stop, stopOf } from "./stops.ts";
+import { type Stop, stopOf } from "./stops.ts";
 import { type SystemPace, systemPaceOf } from "./system-pace.ts";
 
 /** A node on which a system job needs an allocation, and the allocation there that it replaces, if any. */
@@ -142,7 +142,7 @@ function* residentsOf({ store, job, group, slots, candidates, moment, rollout }:
 
 /** Stops an allocation. One that has ended keeps its status even if its node is lost. */
 function notNeeded(store: Store, slot: number): Stop {
-  const stop = stopOf(store, slot, reasons.notNeeded);
+  const stop = stopOf(store, slot, stopReasons.notNeeded);
   return store.allocations.isLiveAt(slot) ? stop : { ...stop, clientStatus: null };
 }
 
@@ -180,7 +180,7 @@ function* vacanciesOf(
   const interrupted: number[] = [];
   yield* eachInSteps(slots, (slot) => {
     if (!vacant.has(columns.node.get(slot)) || columns.isReplaced.get(slot) === 1) return;
-    if (store.controlAt(slot).desiredDescription !== reasons.updated) return;
+    if (store.controlAt(slot).desiredDescription !== stopReasons.updated) return;
     vacant.delete(columns.node.get(slot));
     interrupted.push(slot);
   });

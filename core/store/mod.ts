@@ -58,3 +58,4 @@ export { isBaselineAt } from "./baseline.ts";
 export { csiClaimKey } from "./csi-tables.ts";
 export { csiPluginSummary, csiVolumeStub, readCsiPlugin, readCsiVolume } from "./read-csi.ts";
 export { isCanaryMissed, isOutOfReach, relapsesOf, worksFromMs } from "./working.ts";
+export { lacksReplacement, stopReasons } from "./stop-reasons.ts";

@@ -1,6 +1,5 @@
 import { AllocationDetails, type AllocationReport, hasEnded, hasFinishedWork, isBatchJob } from "#core/model";
-import { stopReasons } from "#core/scheduler";
-import type { Store } from "#core/store";
+import { stopReasons, type Store } from "#core/store";
 import { decodeBinary, encodeBinary } from "#core/wire";
 
 /**
