@@ -1,6 +1,7 @@
 import { type Evaluation, newEvaluation, RescheduleEvent, rescheduleEventsAfter, RescheduleTracker } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken, nextAttemptAt, rescheduleEventsAt, type Store, transitionAt } from "#core/store";
+import { type GroupVersion, isBroken, nextAttemptAt, rescheduleEventsAt, type Store, transitionAt } from "#core/store";
+import { updateKind } from "./changes.ts";
 import type { Rollout } from "./rollout.ts";
 
 /** An allocation whose replacement is due within this time is replaced now, which saves a follow-up evaluation. */
@@ -35,10 +36,11 @@ export function findBroken(
 ): Broken {
   const now = new Set<number>();
   const later: Delayed[] = [];
+  const isHeld = holdFinder(store, rollout);
   for (const slot of slots) {
     if (!isBroken(store, slot)) continue;
     if (store.controlAt(slot).desiredTransition?.forceReschedule) now.add(slot);
-    if (now.has(slot) || isHeld(store, slot, rollout)) continue;
+    if (now.has(slot) || isHeld(slot)) continue;
     const next = nextAttemptAt(store, slot);
     if (!next) continue;
     const followUp = followUpAt(store, slot);
@@ -51,13 +53,25 @@ export function findBroken(
 }
 
 /**
- * Whether a failed or paused deployment keeps an allocation from being rescheduled. That applies only to allocations
- * that the deployment has started. Otherwise a service would shrink with every crash after a failed scale-up.
+ * Returns a function that says whether a failed or paused deployment keeps an allocation from being rescheduled. That
+ * applies only to allocations that the deployment has started with other tasks than those of the stable version.
+ * Otherwise a service would shrink with every crash after a failed scale-up.
  */
-function isHeld({ allocations: { columns } }: Store, slot: number, rollout: Rollout | undefined): boolean {
+function holdFinder(store: Store, rollout: Rollout | undefined): (slot: number) => boolean {
   const deployment = rollout?.deployment;
-  if (deployment?.status !== "failed" && deployment?.status !== "paused") return false;
-  return columns.deployment.get(slot) === rollout?.number && columns.createIndex.get(slot) >= deployment.createIndex;
+  if (deployment?.status !== "failed" && deployment?.status !== "paused") return () => false;
+  const { columns } = store.allocations;
+  const stable = store.versionsOf(deployment.namespace, deployment.jobId).find((job) => job.stable && !job.stop);
+  const verdicts = new Map<GroupVersion, boolean>();
+  return (slot) => {
+    if (columns.deployment.get(slot) !== rollout?.number || columns.createIndex.get(slot) < deployment.createIndex)
+      return false;
+    const version = store.allocations.versionAt(slot);
+    const isNew =
+      verdicts.get(version) ?? (!stable || updateKind(stable, version.job, version.group.name) === "destructive");
+    verdicts.set(version, isNew);
+    return isNew;
+  };
 }
 
 /** Returns the evaluation that was created to replace a broken allocation. */
