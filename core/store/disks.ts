@@ -1,6 +1,16 @@
-import { type Allocation, hasEnded, hasStickyDisk, type Node } from "#core/model";
+import {
+  type Allocation,
+  deploymentStateOf,
+  hasEnded,
+  hasStickyDisk,
+  isDeploymentActive,
+  isSystemJob,
+  type Node,
+} from "#core/model";
 import { groupOf } from "./group-version.ts";
 import { readAllocation } from "./read-allocation.ts";
+import { isBroken, nextAttemptAt } from "./reschedule.ts";
+import { lacksReplacement } from "./stop-reasons.ts";
 import type { Store } from "./store.ts";
 
 /** Data is passed on across at most this many replacements that ended before any of their tasks started. */
@@ -32,14 +42,28 @@ export function isDiskAwaited(store: Store, slot: number): boolean {
   if (!hasStickyDisk(store.allocations.versionAt(slot).group)) return false;
   const last = lastHeir(store, slot);
   if (last === undefined) return false;
-  if (last.desiredStatus !== "run") return lacksInstances(store, last);
-  return last.clientStatus === "pending" || awaitsRescheduling(store, last);
+  if (store.allocations.jobAt(slot).type === "system") return mayReturn(store, slot);
+  if (lacksReplacement(store, store.allocations.slotOf(last.id) as number)) return lacksInstances(store, last);
+  if (last.desiredStatus !== "run") return false;
+  return last.clientStatus === "pending" || last.clientStatus === "unknown" || awaitsRescheduling(store, last);
 }
 
-/** Whether a replacement has been placed, and has not yet started with the data of this allocation. */
+/** Whether another node is going to fetch the data of this allocation. The replacement may not have been placed yet. */
 export function isDiskMoving(store: Store, slot: number): boolean {
-  if (!migrates(store, slot) || store.allocations.columns.isReplaced.get(slot) === 0) return false;
-  return lastHeir(store, slot)?.clientStatus === "pending";
+  const { allocations } = store;
+  if (!migrates(store, slot) || isSystemJob(allocations.jobAt(slot)) || !isDiskAwaited(store, slot)) return false;
+  return !isBroken(store, slot) || nextAttemptAt(store, slot) !== undefined;
+}
+
+/** Whether a system job may return to the node of an allocation, and has not been stopped since that allocation ran. */
+function mayReturn(store: Store, slot: number): boolean {
+  const { allocations, nodes } = store;
+  const { job, group } = allocations.versionAt(slot);
+  if (store.job(job.namespace, job.id)?.createIndex !== job.createIndex) return false;
+  if (nodes.at(allocations.columns.node.get(slot)) === undefined) return false;
+  const sinceIndex = Math.max(job.jobModifyIndex, allocations.columns.createIndex.get(slot));
+  const later = store.versionsOf(job.namespace, job.id).filter(({ jobModifyIndex }) => jobModifyIndex > sinceIndex);
+  return later.every((each) => !each.stop && (groupOf(each, group.name)?.count ?? 0) > 0);
 }
 
 /** Follows the replacements of an allocation to the last one. Returns undefined if one of them has started. */
@@ -63,14 +87,18 @@ function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Al
 }
 
 /**
- * Whether the group has fewer live allocations than it should. In that case the replacement of a drained or evicted
- * allocation may still be waiting for room.
+ * Whether the group may have fewer instances than it should. In that case the replacement of a drained or evicted
+ * allocation may still be waiting for room. Canaries, baselines and unreachable allocations do not fill that gap.
  */
 function lacksInstances(store: Store, { namespace, jobId, taskGroup }: Allocation): boolean {
   const job = store.job(namespace, jobId);
   if (job === undefined || job.stop || job.status === "dead") return false;
-  const live = store.allocations.countsOf(namespace, jobId)?.groups.get(taskGroup)?.live ?? 0;
-  return live < (groupOf(job, taskGroup)?.count ?? 0);
+  const counts = store.allocations.countsOf(namespace, jobId)?.groups.get(taskGroup);
+  const reachable = counts ? counts.live - counts.of("run", "unknown") : 0;
+  const deployment = store.latestDeployment(namespace, jobId);
+  const trial = deployment && isDeploymentActive(deployment) ? deploymentStateOf(deployment, taskGroup) : undefined;
+  const onTrial = trial && !trial.promoted ? trial.desiredCanaries + trial.desiredBaselines : 0;
+  return reachable - onTrial < (groupOf(job, taskGroup)?.count ?? 0);
 }
 
 function migrates({ allocations }: Store, slot: number): boolean {

@@ -3,16 +3,15 @@ import { ok } from "#core/base";
 import { Allocation, DrainStrategy, Node } from "#core/model";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
+import { sampleGroup, sampleJob } from "#test/models";
 import { monitorDrain } from "./monitor-drain.ts";
 
-test("the monitor of a stalled drain names the remaining jobs only once", async () => {
+/** Returns what the monitor prints during 90 seconds in which the allocations do not change. */
+async function watchStalled(allocs: readonly Allocation[]): Promise<string[]> {
   const stop = new AbortController();
   const written: string[] = [];
   const write = (text: string): void => void written.push(text);
   let nowMs = 0;
-  const allocs = ["web", "web", "api"].map((jobId, at) =>
-    empty(Allocation, { id: String(at), jobId, clientStatus: "running", desiredStatus: "run" }),
-  );
   const context = {
     program: "drover",
     io: { out: write, err: write },
@@ -30,6 +29,31 @@ test("the monitor of a stalled drain names the remaining jobs only once", async 
     },
   };
   expect(await monitorDrain(context as unknown as Context, "n")).toBe(1);
+  return written;
+}
+
+test("the monitor of a stalled drain names a disk that has nowhere to go", async () => {
+  const group = sampleGroup({ ephemeralDisk: { sticky: true, migrate: true, sizeMb: 1 } });
+  const job = sampleJob({ taskGroups: [group] });
+  const stopped = empty(Allocation, {
+    id: "a",
+    job,
+    taskGroup: group.name,
+    clientStatus: "complete",
+    desiredStatus: "stop",
+  });
+  const written = await watchStalled([
+    { ...stopped, desiredTransition: { ...stopped.desiredTransition, migrate: true } },
+  ]);
+  expect(written.join("").match(/disk of alloc "a" waits/g)).toHaveLength(1);
+});
+
+test("the monitor of a stalled drain names the remaining jobs only once", async () => {
+  const written = await watchStalled(
+    ["web", "web", "api"].map((jobId, at) =>
+      empty(Allocation, { id: String(at), jobId, clientStatus: "running", desiredStatus: "run" }),
+    ),
+  );
   expect(written.join("").match(/still on the node: web, api\n/g)).toHaveLength(1);
   expect(written.at(-1)).toContain("`drover job status web`");
 });

@@ -1,5 +1,5 @@
 import { product, shortId } from "#core/base";
-import { Allocation, type ClientStatus, hasEnded, isSilent, Node } from "#core/model";
+import { Allocation, type ClientStatus, hasEnded, isSilent, isSystemJob, Node } from "#core/model";
 import { timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 
@@ -24,6 +24,13 @@ interface Seen {
  */
 export async function monitorDrain(context: Context, nodeId: string, begun?: string): Promise<number> {
   return new DrainMonitor(context, nodeId).run(begun);
+}
+
+/** Whether an allocation has ended, and no replacement has been placed that could fetch its data. */
+function holdsUnclaimedDisk({ job, taskGroup, clientStatus, desiredStatus, nextAllocation }: Allocation): boolean {
+  if (!job || isSystemJob(job) || desiredStatus === "run" || !hasEnded(clientStatus) || nextAllocation !== "")
+    return false;
+  return job.taskGroups?.find(({ name }) => name === taskGroup)?.ephemeralDisk?.migrate === true;
 }
 
 class DrainMonitor {
@@ -84,6 +91,8 @@ class DrainMonitor {
   #explainWaiting(allocs: readonly Allocation[]): void {
     const { io, nowMs, program } = this.#context;
     if (program === product.compatibleName || this.#hasExplained || nowMs() - this.#changedAtMs < QUIET_MS) return;
+    const disk = allocs.find((alloc) => this.#seen.has(alloc.id) && holdsUnclaimedDisk(alloc));
+    if (disk) return this.#explainDisk(disk);
     const jobs = [...new Set(allocs.filter((alloc) => !hasEnded(alloc.clientStatus)).map(({ jobId }) => jobId))];
     if (jobs[0] === undefined) return;
     this.#hasExplained = true;
@@ -91,6 +100,15 @@ class DrainMonitor {
     this.#line(`Allocations of these jobs are still on the node: ${jobs.slice(0, NAMED_JOBS).join(", ")}${more}`);
     io.err(
       `hint: \`${program} job status ${jobs[0]}\` shows whether its replacements have found room and are healthy\n`,
+    );
+  }
+
+  #explainDisk({ id, jobId }: Allocation): void {
+    this.#hasExplained = true;
+    this.#line(`The ephemeral disk of alloc ${JSON.stringify(id)} waits for a replacement on another node`);
+    hint(
+      this.#context,
+      `\`drover job why ${jobId}\` says why there is none; to leave the data on this node, drain it with -force`,
     );
   }
 
