@@ -74,14 +74,14 @@ export class SystemPlacer {
     const candidacy = new Candidacy(this.#store, job);
     const fit = new Fit(job, batch.group, draft.context);
     const [queue, placements]: [NodePlace[], PlannedPlacement[]] = [[...places], []];
-    for (const [at, { node, previous }] of queue.entries()) {
+    for (const [at, { node, previous, diskOwner }] of queue.entries()) {
       if (at % NODES_PER_STEP === 0) yield;
       if (draft.quota?.reserve(batch, previous) === false) {
         this.#full++;
         continue;
       }
       const isInReach = candidacy.isInPool(node) && candidacy.isInDatacenter(node);
-      const found = isInReach ? yield* this.#placeOn(fit, node, previous) : OUT_OF_REACH;
+      const found = isInReach ? yield* this.#placeOn(fit, node, previous ?? diskOwner) : OUT_OF_REACH;
       if (!("kind" in found)) {
         placements.push(found);
         continue;

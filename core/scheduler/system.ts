@@ -1,5 +1,5 @@
 import { isSameVersion, type Job, type TaskGroup } from "#core/model";
-import { stopReasons, type Store } from "#core/store";
+import { isDiskAwaited, stopReasons, type Store } from "#core/store";
 import { whereaboutsOf } from "./absence.ts";
 import { Departures } from "./departures.ts";
 import { type Circumstances, type GroupPlan, kindFinder, sortByUpdate, worstFirst } from "./reconcile.ts";
@@ -13,6 +13,8 @@ import { type SystemPace, systemPaceOf } from "./system-pace.ts";
 export interface NodePlace {
   readonly node: number;
   readonly previous?: number | undefined;
+  /** An allocation that left the node before this plan, and whose sticky disk the new one takes over. */
+  readonly diskOwner?: number | undefined;
 }
 
 /** The changes to a group of a system job, which has one allocation on every node that suits it. */
@@ -65,9 +67,10 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
   const refilled = [...interrupted.slice(pace.replaceable), ...pace.withdrawn].map(placeOf);
   const leaving = new Map(stop.map(({ slot }) => [nodeOf(slot), slot]));
-  const empty = vacant.map((node) => ({ node, previous: leaving.get(node) }));
+  const diskOwners = yield* diskOwnersOn(input, new Set(vacant));
+  const empty = vacant.map((node) => ({ node, previous: leaving.get(node), diskOwner: diskOwners.get(node) }));
   // If too few old allocations are left to become canaries, for example after a reboot, empty nodes get them.
-  const fresh = empty.splice(0, pace.canaries > 0 ? pace.replaceable - due.length : 0);
+  const fresh = empty.splice(0, pace.canaries > 0 ? Math.max(0, pace.replaceable - due.length) : 0);
   const stopped = [...unneeded, ...pace.withdrawn];
   return {
     group,
@@ -89,6 +92,17 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
     isStranded,
     total: pace.members + inPlace.length + due.length + vacant.length,
   };
+}
+
+/** Finds the latest allocation that has left a sticky disk on each of `nodes`, for example because of a drain. */
+function* diskOwnersOn({ store, slots }: SystemGroup, nodes: ReadonlySet<number>): Steps<ReadonlyMap<number, number>> {
+  const { node, isReplaced, createIndex } = store.allocations.columns;
+  const owners = yield* filterInSteps(
+    slots,
+    (slot) => nodes.has(node.get(slot)) && isReplaced.get(slot) === 0 && isDiskAwaited(store, slot),
+  );
+  owners.sort((left, right) => createIndex.get(left) - createIndex.get(right));
+  return new Map(owners.map((slot) => [node.get(slot), slot]));
 }
 
 /** The canaries of earlier rollouts go first. Otherwise each new version would leave more nodes with an unpromoted one. */

@@ -372,7 +372,7 @@ export class Allocations {
 
   /**
    * Finds an allocation in the way that the servers have not named as the predecessor. They name none when a stopped
-   * job is run again, or when a system job returns to a node that was down.
+   * job is run again, or when a system job without a sticky disk returns to a node that was down.
    */
   #unnamedOccupantOf(allocation: Allocation): AllocRunner | undefined {
     return needsNodeAlone(allocation) ? [...this.all].find((runner) => isInTheWayOf(runner, allocation)) : undefined;
