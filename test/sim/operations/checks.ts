@@ -4,11 +4,14 @@ import { isBatchJob, isDeploymentActive, isSystemJob, type Job } from "#core/mod
 import { type Decision, schedule } from "#core/scheduler";
 import { isMigrating, isOutOfReach, worksFromMs } from "#core/store";
 import { planFaults } from "#test/models";
+import { Disks } from "./disks.ts";
 import type { Region } from "./region.ts";
 import { MIN_HEALTHY_MS, releaseOf, type Settings } from "./scenario.ts";
 
 /** The time for which work may be due before an evaluation counts as missing. */
 const IDLE_MAX_MS = 16_000;
+/** This check runs the scheduler, which is too slow for every tick. */
+const TICKS_PER_IDLENESS_CHECK = 4;
 
 export interface Violation {
   readonly check: string;
@@ -25,12 +28,15 @@ export class Checks {
   readonly #owed = new Set<string>();
   /** The allocations that the latest plan stops, while that plan is held back. */
   #stopping: readonly number[] = [];
+  readonly #disks: Disks;
+  #ticks = 0;
   #idleSinceMs = Infinity;
   #drainIdleSinceMs = Infinity;
 
   constructor(region: Region, settings: Settings) {
     this.#region = region;
     this.#settings = settings;
+    this.#disks = new Disks(region);
   }
 
   expect(holds: boolean, check: string, message: string): void {
@@ -54,6 +60,8 @@ export class Checks {
     if (command.name === "allocationMigration" && this.#settings.type === "service")
       this.#checkMoves(slotsOf(this.#region.store, command.payload.ids));
     if (command.name !== "drainCompletion") return;
+    this.#checkDisks();
+    this.#disks.drained(command.payload.nodeId);
     const machine = this.#region.machines.find(({ node }) => node.id === command.payload.nodeId);
     const isEmpty =
       machine?.running.length === 0 || this.#region.store.nodes.get(command.payload.nodeId)?.status !== "ready";
@@ -62,15 +70,19 @@ export class Checks {
 
   acted(): void {
     const { wanted } = this.#region;
-    for (const work of this.#owed) if (wanted === 0 || Number(work) >= wanted) this.#owed.delete(work);
+    this.#disks.forgetUnwanted();
+    if (wanted === 0) this.#owed.clear();
+    if (isSystemJob(this.#settings)) return;
+    for (const nameIndex of this.#owed) if (Number(nameIndex) >= wanted) this.#owed.delete(nameIndex);
   }
 
   ticked(): void {
     this.#noteOwed();
     this.#checkDrainIdleness();
+    this.#checkDisks();
     const bug = this.#region.logged.find((line) => line.includes("bug"));
     this.expect(bug === undefined, "exception", `the leader logged: ${bug}`);
-    if (this.#region.clock.nowMs() % 8000 === 0) this.#checkIdleness();
+    if (++this.#ticks % TICKS_PER_IDLENESS_CHECK === 0) this.#checkIdleness();
     const { absence, canary, type } = this.#settings;
     if (absence !== "exclusive" || canary > 0 || isSystemJob({ type })) return;
     const names = this.#region.running.map(({ nameIndex }) => nameIndex);
@@ -106,6 +118,10 @@ export class Checks {
       "version",
       "an old version outlives a successful deployment",
     );
+  }
+
+  #checkDisks(): void {
+    if (this.#settings.migratesDisk) for (const loss of this.#disks.losses()) this.expect(false, "disk", loss);
   }
 
   #serves(slot: number): boolean {

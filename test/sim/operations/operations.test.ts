@@ -7,7 +7,10 @@ test("jobs stay available and recover, whatever operators and nodes do", async (
   for (let seed = 1; seed <= 25; seed++) expect(await runScenario(drawScenario(seed)), `seed ${seed}`).toBeUndefined();
 }, 120_000);
 
-/** Declares a test of a scenario that once failed a check. */
+/**
+ * Declares a test of a scenario that once failed a check. Each step has an action, a number from which operator.ts
+ * chooses its target, and the seconds until the next step. A failing test prints what happened.
+ */
 function replay(title: string, settings: Partial<Settings>, ...steps: Step[]): void {
   test(title, async () => {
     const lines: string[] = [];
@@ -110,4 +113,34 @@ replay(
   ["stop allocation", 39, 0],
   ["delay plans", 0, 34],
   ["stop allocation", 67, 2],
+);
+
+replay(
+  "a drain waits for a disk whose replacement has no room because of canaries",
+  { canary: 2, cpu: 2500, migratesDisk: true },
+  ["release", 0, 4],
+  ["drain", 1, 6],
+);
+
+replay(
+  "a drain waits for a disk whose replacement is placed only after the old tasks have ended",
+  { absence: "exclusive", migratesDisk: true },
+  ["drain", 1, 2],
+  ["delay plans", 0, 20],
+);
+
+for (const absence of ["cut", "drain"] as const)
+  replay(
+    `a system job finds its disk again after a ${absence}`,
+    { type: "system", migratesDisk: true },
+    [absence, 1, 60],
+    ["collect garbage", 0, 2],
+  );
+
+replay(
+  "an instance that a failed scale-up has added is replaced if it fails",
+  { count: 1 },
+  ["scale", 2, 2],
+  ["fail deployment", 0, 20],
+  ["fail task", 1, 2],
 );

@@ -29,6 +29,7 @@ export interface Settings {
   readonly cpu: number;
   /** The time that a working program needs to become healthy. With a long one, rollouts outlast missed heartbeats. */
   readonly startupMs: number;
+  readonly migratesDisk: boolean;
 }
 
 /** The plainest value of each setting. Shrinking tries these. */
@@ -42,6 +43,7 @@ export const plainSettings = {
   reconcile: "best_score",
   cpu: 100,
   startupMs: MIN_HEALTHY_MS,
+  migratesDisk: false,
 } as const satisfies Partial<Settings>;
 
 /** The settings that differ between versions. A program that `hangs` runs, but never passes its checks. */
@@ -114,6 +116,7 @@ function drawSettings(dice: Dice): Settings {
     reconcile: dice.oneOf("best_score", "keep_original", "keep_replacement", "longest_running"),
     cpu,
     startupMs: dice.oneOf(MIN_HEALTHY_MS, 26_000),
+    migratesDisk: dice.oneIn(2),
   };
 }
 
@@ -123,7 +126,7 @@ export function countMax(cpu: number): number {
 }
 
 export function jobOf(settings: Settings, { program, build, count, priority }: Release): Job {
-  const { type, cpu, maxParallel, startupMs } = settings;
+  const { type, cpu, maxParallel, startupMs, migratesDisk } = settings;
   const isPerNode = type === "system" || type === "sysbatch";
   const resources = empty(Resources, { cpu, memoryMb: 128 });
   const group = sampleGroup({
@@ -133,6 +136,7 @@ export function jobOf(settings: Settings, { program, build, count, priority }: R
     migrate: type === "service" ? empty(MigrateStrategy, { maxParallel, ...healthRules }) : null,
     reschedulePolicy: isPerNode ? null : alwaysReschedule,
     disconnect: disconnectOf(settings),
+    ephemeralDisk: { sticky: migratesDisk, migrate: migratesDisk, sizeMb: 300 },
   });
   return sampleJob({ type, priority, taskGroups: [group] });
 }
