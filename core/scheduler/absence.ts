@@ -118,7 +118,7 @@ function isPreferred(store: Store, original: number, replacement: number, option
 /** Returns the one of two allocations that is more likely to keep serving requests, if they differ in that. */
 function betterOf(store: Store, original: number, replacement: number): number | undefined {
   const { allocations } = store;
-  const without = (hasFlaw: (slot: number) => boolean): number | undefined => {
+  const theOneWithout = (hasFlaw: (slot: number) => boolean): number | undefined => {
     if (hasFlaw(original) === hasFlaw(replacement)) return undefined;
     return hasFlaw(original) ? replacement : original;
   };
@@ -126,10 +126,10 @@ function betterOf(store: Store, original: number, replacement: number): number |
   const hasStarted = allocations.clientAt(replacement) === "running";
   const isJudged = allocations.healthAt(replacement) !== "undecided";
   return (
-    without((slot) => isMigrating(store, slot)) ??
-    without((slot) => hasStarted && worksFromMs(store, slot) === Infinity) ??
-    without((slot) => allocations.healthAt(slot) === "unhealthy") ??
-    without((slot) => isJudged && allocations.healthAt(slot) !== "healthy")
+    theOneWithout((slot) => isMigrating(store, slot)) ??
+    theOneWithout((slot) => hasStarted && worksFromMs(store, slot) === Infinity) ??
+    theOneWithout((slot) => allocations.healthAt(slot) === "unhealthy") ??
+    theOneWithout((slot) => isJudged && allocations.healthAt(slot) !== "healthy")
   );
 }
 

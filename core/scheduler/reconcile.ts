@@ -71,11 +71,11 @@ export function reconcileGroup(
   const regular = kept.filter((slot) => !isCanary(slot));
   const moving = regular.filter((slot) => departures.leaves(slot));
   const there = regular.filter((slot) => !departures.leaves(slot)).toSorted(byNameAndVersion(store));
-  const nameless = new Set([...(rollout ? duplicatesIn(store, there) : []), ...scaledAway(store, group, there)]);
-  const here = nameless.size === 0 ? there : there.filter((slot) => !nameless.has(slot));
+  const redundant = new Set([...(rollout ? duplicatesIn(store, there) : []), ...scaledAway(store, group, there)]);
+  const here = redundant.size === 0 ? there : there.filter((slot) => !redundant.has(slot));
   const staying = here.slice(0, group.count);
   // A service job also stops surplus allocations that have failed, or they would still appear to belong to the job.
-  const surplus = [...nameless, ...here.slice(group.count)].filter(
+  const surplus = [...redundant, ...here.slice(group.count)].filter(
     (slot) => rollout || store.allocations.isLiveAt(slot),
   );
   const sorted = withoutPauses(moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf)));
@@ -155,7 +155,8 @@ function duplicatesIn({ allocations: { columns } }: Store, ordered: readonly num
 
 /**
  * Finds the allocations whose indexes a lower count has removed. They cannot stand in for a missing allocation with a
- * lower index, because the index selects volumes and the share of the work.
+ * lower index, because the index selects volumes and the share of the work. An index that was already beyond the count
+ * of its own version belongs to such a stand-in from an earlier release of Drover, or to a canary, and may stay.
  */
 function scaledAway({ allocations }: Store, { count }: TaskGroup, slots: readonly number[]): number[] {
   return slots.filter((slot) => {
