@@ -8,7 +8,7 @@ import { askTcp } from "./tcp.ts";
  * checks of one job cannot make the services of another look unhealthy.
  */
 const AT_ONCE_MAX = 64;
-/** The upper limit for the timeout of a check. Without it, a few hanging services could block all other checks. */
+/** The upper limit for the timeout of a check. It bounds the time for which a hanging check delays others. */
 const TIMEOUT_MAX_MS = 60_000;
 /** If a timeout fires later than this, the agent was suspended or busy, and may have overlooked the answer. */
 const LATE_MS = 250;
