@@ -95,7 +95,7 @@ export function runPlaces(runs: string, runId: string): RunPlaces {
 
 /** Returns the id of the run to which the pipe at `path` belongs. */
 export function runOfPipe(path: string): string | undefined {
-  return /([^/]+)\.(?:out|err)$/.exec(path)?.[1];
+  return /\/([^/]+)\.(?:out|err)$/.exec(path)?.[1];
 }
 
 /** Lists the runs that have a record or its copy. */
