@@ -276,6 +276,17 @@ describe("an unhealthy instance", () => {
     world.fate = (version) => (version === 1 && left-- > 0 ? { failsAfter: 2 } : { healthyAfter: 10 });
   }
 
+  test("is not replaced in a version whose deployment was failed while it was starting", () => {
+    const world = running(2);
+    firstFail(world, Infinity);
+    world.register(replacing(web("two", 2), { unlimited: true }));
+    const deploymentId = world.store.latestDeployment("default", "web")?.id ?? "";
+    const known = { statusDescription: "", revertTo: null, evaluation: null, trackedVersions: 6 };
+    world.apply({ name: "deploymentStatus", payload: { deploymentId, status: "failed", ...known } });
+    const { allocations } = world.pass(60).store;
+    expect(allocations.ofJob("default", "web").map((slot) => allocations.jobAt(slot).version)).toEqual([0, 0, 1]);
+  });
+
   test("is replaced, and the rollout continues when the replacement is healthy, even under a new leader", () => {
     const world = running(2);
     firstFail(world, 2);
