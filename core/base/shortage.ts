@@ -8,7 +8,7 @@ export function meansOutOfFiles(message: string): boolean {
 }
 
 export function meansOutOfSpace(message: string): boolean {
-  return /\b(ENOSPC|EDQUOT)\b|no space left on device|disk quota exceeded/i.test(message);
+  return /\b(ENOSPC|EDQUOT)\b|no space left on device|disk quota exceeded|disk is full/i.test(message);
 }
 
 export const OPEN_FILES_HINT = "raise the agent's limit of open files (LimitNOFILE with systemd, or ulimit -n)";

@@ -19,7 +19,8 @@ const INNER = 'echo 0 >"$1"; shift; echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>
  *
  * The file for the status is created with a blank line before the task starts and is later overwritten in place, so
  * that a full disk cannot refuse the status. A file system that copies on write still can. The shell then exits with
- * the status, which only the supervisor that started it can see.
+ * the status, which only the supervisor that started it can see. A task whose pid could not be written has not run, so
+ * it gets no status.
  *
  * Afterwards, the pipes stay open until a supervisor has read them to the end and kills this process group, or until a
  * minute has passed.
@@ -32,6 +33,7 @@ base=$0
 shift 2
 /bin/sh -c '${INNER}' "$base.pid" "$@"
 status=$?
+[ $status != 125 ] || [ -s "$base.pid" ] || exit 125
 echo $status 1<>"$base.exit" || exit $status
 exec '${tools.sleep}' ${LINGER_SECONDS}`;
 }

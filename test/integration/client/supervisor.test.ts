@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setImmediate as nextIteration, setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Prng } from "#core/base";
+import { meansOutOfSpace, Prng } from "#core/base";
 import { logIndexes } from "#client/log";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { type RunExit, type RunRequest, SupervisorLink, supervisorPlaces } from "#client/supervisor";
@@ -265,10 +265,10 @@ test.runIf(process.platform === "linux")("a supervisor that cannot open files le
   expect(isSame(task)).toBe(true);
 });
 
-test("a run whose shell cannot write its files fails to start, and no exit is reported", async () => {
+test.each(["pid", "exit"])("a run whose shell cannot write its %s file lacks space, and has no exit", async (file) => {
   await listed();
-  for (const name of ["full.pid", "full.exit"]) symlinkSync("nowhere/file", join(directory, "supervisor/runs", name));
-  await expect(start("full", "exit 0")).rejects.toThrow(/cannot write to .*runs; check whether that disk is full/);
+  symlinkSync("nowhere/file", join(directory, "supervisor/runs", `full.${file}`));
+  await expect(start("full", "exit 0")).rejects.toSatisfy(({ message }: Error) => meansOutOfSpace(message));
   expect(exits.has("full")).toBe(false);
 });
 
