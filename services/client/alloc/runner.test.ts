@@ -12,6 +12,7 @@ import {
   ServiceCheck,
   type TaskGroup,
 } from "#core/model";
+import { events } from "#core/runner";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import { defaultArtifactSettings, Downloader } from "#client/artifact";
@@ -26,6 +27,7 @@ import { ManualTime } from "#test/clients";
 import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Outages } from "#client/outages";
 import { AgentConsul } from "#client/consul";
+import type { TaskRunner } from "./task-runner.ts";
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "drover-runner-"))));
@@ -256,6 +258,24 @@ test.each([
   const { runner, reportExit } = await runWithLateExit(new ManualTime(), jobWith("batch", {}));
   runner.giveUp();
   await reportExit(code);
+  expect(runner.report.status.status).toBe(status);
+});
+
+test("a restart does not repeat work whose end the driver has yet to report", async () => {
+  const { runner, reportExit } = await runWithLateExit(new ManualTime(), jobWith("batch", {}));
+  runner.restart("main");
+  await reportExit(0);
+  expect(runner.report.status.status).toBe("complete");
+});
+
+test.each([
+  ["batch", "complete"],
+  ["service", "failed"],
+] as const)("a hook that fails after the unreported end of a %s task leaves it %s", async (type, status) => {
+  const restartPolicy = empty(RestartPolicy, { attempts: 3, intervalNs: 600e9, delayNs: 60e9, mode: "fail" });
+  const { runner, reportExit } = await runWithLateExit(new ManualTime(), jobWith(type, { restartPolicy }));
+  (runner.templates[0] as TaskRunner).fail(events.killingFailed("Vault: the token has expired"));
+  await reportExit(0);
   expect(runner.report.status.status).toBe(status);
 });
 

@@ -227,7 +227,7 @@ export class AllocRunner {
   }
 
   restart(task: string): void {
-    this.#feed(task, { kind: "restart", reason: "User requested task to restart" });
+    this.#task(task).restart("User requested task to restart");
   }
 
   /** Runs the whole lifecycle again, including the prestart and poststart tasks that have finished. */
@@ -238,8 +238,7 @@ export class AllocRunner {
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
   #restartFailing({ name, restart }: Pick<Check, "name" | "restart">): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
-    for (const { spec } of this.#namedOrMainTasks(restart?.tasks ?? []))
-      this.#feed(spec.name, { kind: "restart", reason, isFailure: true });
+    for (const { spec } of this.#namedOrMainTasks(restart?.tasks ?? [])) this.#task(spec.name).restart(reason, true);
   }
 
   #upMs(names: readonly string[]): number | undefined {

@@ -68,6 +68,10 @@ export class TaskRunner implements TaskControl {
   #signalled: Promise<void> = Promise.resolve();
   #latestSignal = "";
   #killDelayMs = 0;
+  /** A failure that a hook has reported after the task had already exited. */
+  #lateFailure: EventDraft | undefined;
+  /** A run that may already have a process, which only its start can find. */
+  #adoptedRun: number | undefined;
   #isUnsure = false;
   #isDetached = false;
 
@@ -144,12 +148,15 @@ export class TaskRunner implements TaskControl {
     });
   }
 
-  restart(reason: string): void {
-    this.#feed({ kind: "restart", reason });
+  /** Does nothing if the task has already exited, because finished work would run again. Its restart policy decides. */
+  restart(reason: string, isFailure = false): void {
+    if (!this.hasUnreportedExit) this.#feed({ kind: "restart", reason, isFailure });
   }
 
+  /** An exit that came first is handled first, so that finished work does not count as failed. */
   fail(event: EventDraft): void {
-    this.#feed({ kind: "fail", event });
+    if (this.hasUnreportedExit) this.#lateFailure ??= event;
+    else this.#feed({ kind: "fail", event });
   }
 
   keepOpen(resource: Disposable): void {
@@ -407,6 +414,8 @@ export class TaskRunner implements TaskControl {
         hasExited = true;
         this.#isUnsure = false;
         if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
+        if (this.#lateFailure) this.#feed({ kind: "fail", event: this.#lateFailure });
+        this.#lateFailure = undefined;
       },
       noticed: (message) => this.#note(events.driverMessage(message)),
     };
