@@ -16,8 +16,8 @@ export type TaskInput =
   /** The node lacks the resources to prepare or start the task, which does not count against the restart policy. */
   | { readonly kind: "postponed"; readonly event: EventDraft }
   /**
-   * The previous agent died before the driver began the run. The hooks run again, because the machine may have been
-   * restarted.
+   * The driver has not begun the run, because the task was stopped first or because the previous agent died. In the
+   * second case the hooks run again, because the machine may have been restarted.
    */
   | { readonly kind: "never-started" }
   /** Stops the task for good and marks it as failed. */

@@ -228,7 +228,7 @@ export class TaskMachine {
       case "postponed":
         return this.#postponed(input.event, nowMs);
       case "never-started":
-        return this.#neverStarted();
+        return this.#neverStarted(nowMs);
       case "fail":
         return this.#fail(input.event, nowMs);
       case "exited":
@@ -293,10 +293,11 @@ export class TaskMachine {
   }
 
   /** Repeats an interrupted start with the same run number, so that the driver recognizes any leftovers of it. */
-  #neverStarted(): void {
+  #neverStarted(nowMs: number): void {
     if (this.#phase !== "starting") return;
     this.#run--;
-    this.#launchAgain();
+    if (this.#isEnding) this.#die(false, nowMs);
+    else this.#launchAgain();
   }
 
   #fail(event: EventDraft, nowMs: number): void {

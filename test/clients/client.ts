@@ -133,6 +133,11 @@ export class RememberingServers implements ServerLink {
     });
   }
 
+  /** Changes an allocation while the node is away. The node learns of it from its next complete list. */
+  changeUnnoticed(allocation: Allocation): void {
+    this.#allocations.set(allocation.id, allocation);
+  }
+
   stop(allocation: Allocation): void {
     this.place({ ...allocation, desiredStatus: "stop" });
   }

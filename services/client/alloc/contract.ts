@@ -51,6 +51,7 @@ export interface AllocEnvironment {
   readonly consul: AgentConsul;
   readonly volumes: NodeVolumes;
   readonly outages: Outages;
+  readonly ordersCheck: OrdersCheck;
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
@@ -71,6 +72,13 @@ export interface AllocEnvironment {
   /** The node as it is now. Tasks can use its values in their configuration. */
   readonly node: () => Node;
   readonly observer?: NodeObserver | undefined;
+}
+
+/** Asks the servers whether they still want the allocations of a node that was away. */
+export interface OrdersCheck {
+  readonly isDue: boolean;
+  /** Resolves when their answer has been applied, or when they have not answered in time. */
+  run(): Promise<void>;
 }
 
 /** Observes the allocations of a node, for metrics and traces. */

@@ -1,7 +1,7 @@
 import type { AllocSnapshot } from "#core/runner";
 import type { KillRule, KillRuleOf } from "#client/driver/contract";
 import type { StoredAlloc } from "./store.ts";
-import { runIdOf } from "./task-runner.ts";
+import { runIdOf } from "./run-ids.ts";
 
 /** The rule for a run whose allocation is not on disk. It matches the defaults of `kill_signal` and `kill_timeout`. */
 const DEFAULT_RULE: KillRule = { signal: undefined, timeoutMs: 5_000 };

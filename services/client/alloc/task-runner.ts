@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { assert, failureOf, type Logger, meansOutOfFiles, meansOutOfSpace } from "#core/base";
 import { isBatchJob, isSystemJob } from "#core/model";
 import {
@@ -25,6 +24,8 @@ import type { SharedRun } from "./hooks/shared-run.ts";
 import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
 import type { NamedTimers } from "./named-timers.ts";
 import type { AllocProxies } from "./proxies.ts";
+import { rulesOf } from "./rules.ts";
+import { runIdOf, runPrefixOf } from "./run-ids.ts";
 import type { AllocStore } from "./store.ts";
 
 /**
@@ -139,6 +140,7 @@ export class TaskRunner implements TaskControl {
     const prefix = runPrefixOf(this.#allocId, this.name);
     const runs = runIds.filter((id) => id.startsWith(prefix)).map((id) => Number(id.slice(prefix.length)));
     this.#machine.continueWith(Math.max(1, ...runs.filter(Number.isSafeInteger)));
+    if (runs.length > 0) this.#adoptedRun = this.#machine.run + 1;
   }
 
   running(): Promise<string | undefined> {
@@ -193,7 +195,7 @@ export class TaskRunner implements TaskControl {
       case "prepare":
         return void this.#prepare();
       case "start":
-        return void this.#start(effect.run);
+        return void (this.#needsOrders(effect.run) ? this.#startIfWanted(effect.run) : this.#start(effect.run));
       case "signal":
         this.#latestSignal = effect.signal;
         this.#signalled = this.#signal(effect.run, effect.signal);
@@ -300,6 +302,26 @@ export class TaskRunner implements TaskControl {
       scope: () => scopeOf(of, environment, added),
       owner: () => ownerOf(of, environment),
     };
+  }
+
+  /**
+   * Whether a start could repeat work that the servers have moved elsewhere. Restarting an ordinary service cannot, and
+   * a poststop task runs in any case.
+   */
+  #needsOrders(run: number): boolean {
+    const { stage, restart } = this.#machine.spec;
+    if (stage === "poststop" || run === this.#adoptedRun) return false;
+    return !this.hasStarted || !restart.onSuccess || rulesOf(this.#host.inJob().group).isExclusive === true;
+  }
+
+  /** The check comes last, because any earlier step may have waited for a stalled disk. */
+  async #startIfWanted(run: number): Promise<void> {
+    const { environment, machine } = this.#host;
+    if (environment.ordersCheck.isDue) await environment.ordersCheck.run();
+    if (this.#isDetached) return;
+    if (!machine.isStopping && !this.#machine.isEnding) return this.#start(run);
+    this.#feed({ kind: "kill" });
+    this.#feed({ kind: "never-started" });
   }
 
   async #start(run: number): Promise<void> {
@@ -460,16 +482,4 @@ export function earliestExitFirst(
 
 function lostMessage(names: readonly string[]): string {
   return `env ${names.join(", ")}: the task does not see these, because their names are not identifiers`;
-}
-
-/**
- * Returns the id of a run. It contains a hash of the task's name, because that name may be long and may contain
- * characters that are not allowed in an id.
- */
-export function runIdOf(allocId: string, task: string, run: number): string {
-  return `${runPrefixOf(allocId, task)}${run}`;
-}
-
-function runPrefixOf(allocId: string, task: string): string {
-  return `${allocId}-${createHash("sha256").update(task).digest("hex").slice(0, 8)}-`;
 }

@@ -1,5 +1,5 @@
 import { PassThrough } from "node:stream";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ok, Prng } from "#core/base";
 import { AllocationPush, CallUp, NodeDown, NodeUp, OpenRequest, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
@@ -25,6 +25,19 @@ function streamTo(isReachable: boolean): ByteStream {
   };
   return Object.assign(stream, { write, cancel: () => {} }) as unknown as ByteStream;
 }
+
+test("a second watch asks the server for the complete list again", () => {
+  const stream = streamTo(true);
+  const write = vi.spyOn(stream, "write");
+  const connect = (address: string) => ({ address, control: () => stream, data: () => stream, close: () => {} });
+  const ports = { timers: new ManualTime(), random: new Prng(1), logger: new MemoryLogger(), connect };
+  const link = new RpcLink({ ...ports, servers: ["a:1"], region: "global", requests: () => undefined });
+  const { id: nodeId, secretId } = sampleNode(1);
+  link.watchAllocations({ nodeId, secretId }, () => {})[Symbol.dispose]();
+  link.watchAllocations({ nodeId, secretId }, () => {});
+  link.close();
+  expect(write).toHaveBeenCalledTimes(2);
+});
 
 test("a client that reaches only its load balancer returns to it before the node counts as down", async () => {
   const [clock, node, abort] = [new ManualTime(), sampleNode(1), new AbortController()];

@@ -157,6 +157,7 @@ export class RpcLink implements ServerLink {
 
   watchAllocations(credentials: NodeCredentials, onBatch: (batch: AllocationBatch) => void): Disposable {
     this.#watch = { credentials, onBatch };
+    this.#isWatching = false;
     void this.#startWatch();
     return { [Symbol.dispose]: () => (this.#watch = undefined) };
   }

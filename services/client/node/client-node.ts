@@ -18,6 +18,7 @@ import { passedOn, removeTree } from "#client/task";
 import type { ReadApi } from "#client/template";
 import type { NodeVault, VaultClusterConfig } from "#client/vault";
 import { NodeVolumes } from "#client/volume";
+import { AllocationWatch } from "./allocation-watch.ts";
 import { Allocations } from "./allocations.ts";
 import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
@@ -38,7 +39,7 @@ import { StatusReporter } from "./reporter.ts";
 import { logRunning } from "./running-tasks.ts";
 import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
-import type { NodeCredentials, ServerLink } from "#client/link";
+import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
 import type { Outages } from "#client/outages";
 
@@ -106,7 +107,7 @@ export class ClientNode {
   readonly #region: RegionMemory;
   readonly #contact: ServerContact;
   readonly #disk: DiskCapacity;
-  #watch: Disposable | undefined;
+  readonly #watch: AllocationWatch;
   #identity: NodeIdentity;
   #node: Node;
   #hasList = false;
@@ -135,6 +136,21 @@ export class ClientNode {
       this.#region.forgottenCount,
     );
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
+    this.#presence = new Presence({
+      link: this.#region.observing(link),
+      credentials: this.#credentials,
+      node: () => this.#node,
+      clock,
+      timers,
+      random,
+      logger,
+      signal,
+      onReached: () => void this.#contact.reached(),
+      silenceLimitMs: () => this.#contact.limitMs,
+      onRegistered: () => this.#registered(),
+    });
+    const watched = { credentials: this.#credentials, presence: this.#presence };
+    this.#watch = new AllocationWatch({ ...options, ...watched, apply: (batch) => this.#apply(batch) });
     const store = new AllocStore({ stateDirectory: config.stateDirectory, timers, logger });
     const syncEnds = (allocIds: readonly string[]): Promise<void> => store.syncProgress(allocIds);
     this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal, syncEnds });
@@ -159,19 +175,6 @@ export class ClientNode {
       logger,
     });
     this.commands = this.#createCommands();
-    this.#presence = new Presence({
-      link: this.#region.observing(link),
-      credentials: this.#credentials,
-      node: () => this.#node,
-      clock,
-      timers,
-      random,
-      logger,
-      signal,
-      onReached: () => void this.#contact.reached(),
-      silenceLimitMs: () => this.#contact.limitMs,
-      onRegistered: () => this.#registered(),
-    });
     this.#region.onChange = () => {
       this.#node = withForgotten(this.#node, this.#region.forgottenCount);
       this.#presence.changed();
@@ -334,7 +337,7 @@ export class ClientNode {
     this.#networks.stop();
     const stopped = options.stopTasks ? await this.#stopTasks(options) : ok(undefined);
     await Promise.all([this.#flushReports(options.hurry), this.#options.consul.close()]);
-    this.#watch?.[Symbol.dispose]();
+    this.#watch.close();
     this.#abort.abort();
     this.#presence.stop();
     this.#contact.close();
@@ -377,6 +380,7 @@ export class ClientNode {
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       consul: this.#options.consul,
       outages: this.#options.outages,
+      ordersCheck: this.#watch,
       prober: new Prober(timers, clock),
       volumes: this.volumes,
       networks: this.#networks,
@@ -428,18 +432,18 @@ export class ClientNode {
   }
 
   #registered(): void {
-    this.#watch ??= this.#options.link.watchAllocations(this.#credentials, (batch) => {
-      const applied = this.allocations.apply(batch);
-      void applied.then(() => {
-        // Without a lease, the servers may already be counting the time until they replace the tasks.
-        if (this.#presence.hasLease) void this.#contact.reached();
-        else this.#contact.check();
-        this.#presence.allocationsChanged();
-        if (batch.isFull) this.#listed();
-      });
-    });
+    this.#watch.start();
     this.allocations.repeatFinishedWork();
     this.#settle();
+  }
+
+  async #apply(batch: AllocationBatch): Promise<void> {
+    await this.allocations.apply(batch);
+    // Without a lease, the servers may already be counting the time until they replace the tasks.
+    if (this.#presence.hasLease) void this.#contact.reached();
+    else this.#contact.check();
+    this.#presence.allocationsChanged();
+    if (batch.isFull) this.#listed();
   }
 
   #listed(): void {
@@ -455,7 +459,7 @@ export class ClientNode {
 
   async #stopTasks(options: LeaveOptions): Promise<Result<void>> {
     this.#maxKillTimeoutMs = Math.min(this.#maxKillTimeoutMs, options.killTimeoutCapMs);
-    this.#watch?.[Symbol.dispose]();
+    this.#watch.close();
     for (const runner of this.allocations.all) runner.refresh();
     this.allocations.stopAll();
     if (await this.#quietWithin(Math.max(0, options.deadlineMs - FORCED_MS), options.hurry)) return ok(undefined);

@@ -48,6 +48,7 @@ export class Presence {
   /** The value of `silenceLimitMs` for which the next heartbeat was scheduled. */
   #plannedLimitMs = Infinity;
   #ttlMs: number | undefined;
+  #leaseCount = 0;
   #leaseEnd = { monotonicMs: Infinity, wallMs: Infinity };
 
   constructor(options: PresenceOptions) {
@@ -68,6 +69,16 @@ export class Presence {
   /** Whether the last heartbeat is so recent that the servers cannot have marked the node as down. */
   get hasLease(): boolean {
     return this.#ttlMs !== undefined && !this.#hasLapsed();
+  }
+
+  /** A number that changes whenever the node gains or loses its lease. A renewal in time does not change it. */
+  get period(): number {
+    return 2 * this.#leaseCount - Number(this.hasLease);
+  }
+
+  /** Replaces an expired lease at once. After the machine has slept, the next heartbeat may be a long time away. */
+  renew(): void {
+    if (this.#hasLapsed()) this.#soon(0);
   }
 
   start(): void {
@@ -155,6 +166,7 @@ export class Presence {
 
   #note({ heartbeatTtlMs }: Lease): void {
     const { clock } = this.#options;
+    if (!this.hasLease) this.#leaseCount++;
     this.#leaseEnd = { monotonicMs: clock.monotonicMs() + heartbeatTtlMs, wallMs: clock.nowMs() + heartbeatTtlMs };
     this.#ttlMs = heartbeatTtlMs;
     this.#options.onReached();

@@ -1,0 +1,81 @@
+import type { Logger, Timers } from "#core/base";
+import type { OrdersCheck } from "#client/alloc";
+import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
+import { sleep } from "#client/waiting";
+import type { Presence } from "./presence.ts";
+
+/** The longest time for which a node that was away delays the start of tasks to ask whether they are still wanted. */
+const CATCH_UP_MAX_MS = 15_000;
+const STEP_MS = 20;
+
+export interface AllocationWatchOptions {
+  readonly link: Pick<ServerLink, "watchAllocations">;
+  readonly credentials: NodeCredentials;
+  readonly presence: Pick<Presence, "period" | "hasLease" | "renew">;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  readonly apply: (batch: AllocationBatch) => Promise<void>;
+}
+
+/**
+ * Receives the allocations of this node, and knows whether they may be out of date. While a node has no lease, the
+ * servers may move its work elsewhere. Afterwards it first reads old messages, so only a new complete list settles that.
+ * The list is requested only when a task is due to start, so that late heartbeats add no load to busy servers.
+ */
+export class AllocationWatch implements OrdersCheck {
+  readonly #options: AllocationWatchOptions;
+  #watch: Disposable | undefined;
+  #requestedPeriod: number | undefined;
+  #checkedPeriod: number | undefined;
+  #checking: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(options: AllocationWatchOptions) {
+    this.#options = options;
+  }
+
+  get isDue(): boolean {
+    return !this.#isClosed && this.#checkedPeriod !== this.#options.presence.period;
+  }
+
+  start(): void {
+    if (!this.#watch && !this.#isClosed) this.#requestList();
+  }
+
+  run(): Promise<void> {
+    this.#checking ??= this.#catchUp().finally(() => (this.#checking = undefined));
+    return this.#checking;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#watch?.[Symbol.dispose]();
+    this.#watch = undefined;
+  }
+
+  /** Counts steps instead of reading a clock, so that another pause of the agent does not use up the wait. */
+  async #catchUp(): Promise<void> {
+    const { presence, timers, logger } = this.#options;
+    presence.renew();
+    for (let waitedMs = 0; waitedMs < CATCH_UP_MAX_MS && this.isDue; waitedMs += STEP_MS) {
+      if (presence.hasLease && this.#requestedPeriod !== presence.period) this.#requestList();
+      await sleep(timers, STEP_MS);
+    }
+    if (!this.isDue) return;
+    this.#checkedPeriod = presence.period;
+    logger.log("warn", "tasks start although no server has confirmed that their allocations are still wanted", {
+      hint: "check that this node can reach the RPC port of the servers",
+    });
+  }
+
+  #requestList(): void {
+    const { link, credentials, presence, apply } = this.#options;
+    const { period } = presence;
+    this.#requestedPeriod = period;
+    this.#watch?.[Symbol.dispose]();
+    this.#watch = link.watchAllocations(credentials, async (batch) => {
+      await apply(batch);
+      if (batch.isFull && period === presence.period) this.#checkedPeriod = period;
+    });
+  }
+}

@@ -1,0 +1,90 @@
+/** These tests check that a node that was away does not start work that the servers have moved in the meantime. */
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { Clock } from "#core/base";
+import type { Allocation, TaskGroup } from "#core/model";
+import type { ClientConfig, ClientNode } from "#client/node";
+import {
+  allocationOf,
+  clientConfig,
+  eventually,
+  jobOf,
+  realClock,
+  RememberingServers,
+  shellTask,
+  startClient,
+} from "#test/clients";
+
+const ALLOC_ID = "00000000-0000-4000-8000-000000000001";
+const TTL_MS = 600_000;
+
+let config: ClientConfig;
+let servers: RememberingServers;
+let client: ClientNode;
+let suspendedMs = 0;
+const clock: Clock = { ...realClock, nowMs: () => realClock.nowMs() + suspendedMs };
+
+beforeEach(async () => {
+  config = clientConfig();
+  servers = new RememberingServers();
+  servers.lease = { heartbeatTtlMs: TTL_MS };
+  client = await startClient({ config, link: servers, clock });
+});
+
+afterEach(async () => {
+  await client.leave({ stopTasks: true, killTimeoutCapMs: 100, deadlineMs: 5000, removeFiles: true });
+  rmSync(dirname(config.stateDirectory), { recursive: true });
+});
+
+const pathOf = (name: string): string => join(config.allocDirectory, ALLOC_ID, name);
+const report = () => client.allocations.get(ALLOC_ID)?.report;
+const endPrestart = (): void => writeFileSync(pathOf("first/go"), "");
+const lose = (allocation: Allocation): void =>
+  servers.changeUnnoticed({ ...allocation, desiredStatus: "stop", clientStatus: "lost" });
+
+async function runPrestart(group: Partial<TaskGroup> = {}): Promise<Allocation> {
+  const lifecycle = { hook: "prestart", sidecar: false } as const;
+  const tasks = [
+    shellTask("first", "until [ -e go ]; do sleep 0.05; done", { lifecycle }),
+    shellTask("main", ": >ran"),
+  ];
+  const allocation = allocationOf(ALLOC_ID, jobOf("work", "batch", tasks, group));
+  servers.place(allocation);
+  await eventually(
+    "the prestart task runs",
+    () => client.isReady && report()?.taskStates["first"]?.state === "running",
+  );
+  return allocation;
+}
+
+async function outcome() {
+  await eventually("the allocation has ended", () => client.allocations.get(ALLOC_ID)?.isDone);
+  return { status: report()?.status.status, hasRun: existsSync(pathOf("main/ran")) };
+}
+
+test.each([0, 600e9])("a suspended node starts no lost work (shutdown delay: %i ns)", async (shutdownDelayNs) => {
+  lose(await runPrestart({ shutdownDelayNs }));
+  suspendedMs += 2 * TTL_MS;
+  endPrestart();
+  expect(await outcome()).toEqual({ status: "lost", hasRun: false });
+});
+
+test("a suspended node continues the work that is still its own", async () => {
+  await runPrestart();
+  suspendedMs += 2 * TTL_MS;
+  endPrestart();
+  expect(await outcome()).toEqual({ status: "complete", hasRun: true });
+});
+
+test("a restarted agent starts no lost work", async () => {
+  const allocation = await runPrestart();
+  await client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+  lose(allocation);
+  endPrestart();
+  servers.isAway = true;
+  client = await startClient({ config, link: servers, clock });
+  await eventually("the main task is prepared", () => existsSync(pathOf("main/local")));
+  servers.isAway = false;
+  expect(await outcome()).toEqual({ status: "lost", hasRun: false });
+});
