@@ -7,6 +7,7 @@ interface Holder {
   readonly id: string;
   readonly nodeId: string;
   readonly nameIndex: number;
+  readonly createIndex: number;
   /** Whether the drain of its node is complete, so that an operator may have switched the machine off. */
   isAbandoned: boolean;
 }
@@ -46,15 +47,17 @@ export class Disks {
       const slot = store.allocations.slotOf(id);
       if (slot === undefined || this.#started.has(id)) continue;
       this.#started.add(id);
-      const { nodeId, previousAllocation, nextAllocation, deploymentStatus } = readAllocation(store, slot).alloc;
+      const { alloc } = readAllocation(store, slot);
+      const { nodeId, previousAllocation, nextAllocation, deploymentStatus, createIndex } = alloc;
       // A node that returns may start an allocation whose replacement has already taken the data.
       if (nextAllocation !== "") continue;
       const key = isSystemJob(job) ? nodeId : nameIndex;
       const holders = this.#holders.get(key) ?? [];
       const isCanary = deploymentStatus?.canary === true;
       if (isCanary && holders.length === 0) continue;
-      this.#holders.set(key, [...holders, { id, nodeId, nameIndex, isAbandoned: false }]);
-      if (isCanary || holders.length === 0) continue;
+      this.#holders.set(key, [...holders, { id, nodeId, nameIndex, createIndex, isAbandoned: false }]);
+      // An original that starts late and wins over its replacement has nothing to inherit.
+      if (isCanary || holders.every((holder) => holder.createIndex > createIndex)) continue;
       if (previousAllocation === "") yield `${this.#region.nameOf(slot)} has no predecessor`;
       if (holders.some((holder) => holder.id === previousAllocation && holder.isAbandoned))
         yield `${this.#region.nameOf(slot)} needs data from a node whose drain was complete`;
