@@ -283,3 +283,15 @@ test.each(strategies)("an allocation that is down loses to one that works, even 
     expect(region.real()).toEqual(down === 0 ? [0, 1] : [1, 0]);
   }
 });
+
+test("an absent original is stopped as soon as its replacement has done the work", async () => {
+  const region = await onFirst({ type: "batch" }, waiting({ reconcile: "keep_original" }));
+  region.cut(1);
+  await region.pass(60);
+  region.end(2, "complete");
+  await region.pass(6);
+  expect(region.statuses()).toEqual(["1 stop lost", "2 run complete"]);
+  region.join(1);
+  await region.pass(8);
+  expect(region.real()).toEqual([0, 0]);
+});

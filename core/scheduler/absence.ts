@@ -41,7 +41,7 @@ export interface Reunion {
   readonly resumed: readonly number[];
   /** The originals or replacements that must stop, because their counterpart is kept. */
   readonly needless: readonly number[];
-  /** The originals that have not come back in time, or were told to leave their node while it was away. */
+  /** The originals that have not come back in time, were told to leave their node, or whose work was done meanwhile. */
   readonly lost: readonly number[];
   /** The originals that are still away. */
   readonly away: readonly number[];
@@ -76,7 +76,9 @@ export function reunite(
   for (const original of originals) {
     const place = isDone(original) ? "here" : whereaboutsOf(store, original, options.nowMs);
     const holder = byName.get(keyOf(original));
-    if (isGivenUp(store, original, place)) lost.push(original);
+    // The stop must be stored before the node returns, or the node would start the remaining tasks of the original.
+    const isSuperseded = place !== "here" && holder !== undefined && isDone(holder);
+    if (isSuperseded || isGivenUp(store, original, place)) lost.push(original);
     else if (place !== "here") away.push(original);
     else if (holder === undefined || isPreferred(store, original, holder, options)) {
       byName.set(keyOf(original), original);

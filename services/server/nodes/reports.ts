@@ -12,7 +12,7 @@ import {
   SERVICES_PER_GROUP_MAX,
 } from "#core/model";
 import { reportBytes } from "#core/rpc";
-import { isExclusive, isStopping, RECORD_BYTES_MAX, type Store } from "#core/store";
+import { absenceRules, isExclusive, isStopping, readAllocation, RECORD_BYTES_MAX, type Store } from "#core/store";
 import { proposeWith } from "#server/leader";
 import { withLostWorkSettled } from "./lost-work.ts";
 
@@ -178,11 +178,19 @@ function triggerOf(
   if (slot === undefined) return undefined;
   const holdsBackReplacement = isExclusive(store, slot) && isStopping(store, slot);
   if (clientStatus === "complete" && (holdsBackReplacement || isWantedByRestore(store, slot))) return "alloc-stop";
+  if (clientStatus === "complete" && mayHaveAbsentOriginal(store, slot)) return "alloc-stop";
   if (store.allocations.clientAt(slot) !== "unknown") return undefined;
   // If the node is not ready yet, a live allocation needs no evaluation now. Its job gets one when the node becomes
   // ready.
   const isLate = store.nodes.get(nodeId)?.status === "ready";
   return isLate || hasEnded(clientStatus) ? "reconnect" : undefined;
+}
+
+/** Whether a batch allocation may stand in for one whose node is away, which is not needed once the work is done. */
+function mayHaveAbsentOriginal(store: Store, slot: number): boolean {
+  const { job, group } = store.allocations.versionAt(slot);
+  if (job.type !== "batch" || !absenceRules(group)?.isReplaced) return false;
+  return readAllocation(store, slot).alloc.previousAllocation !== "";
 }
 
 /**
