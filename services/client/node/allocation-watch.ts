@@ -69,13 +69,15 @@ export class AllocationWatch implements OrdersCheck {
   }
 
   #requestList(): void {
-    const { link, credentials, presence, apply } = this.#options;
+    const { link, credentials, presence } = this.#options;
     const { period } = presence;
     this.#requestedPeriod = period;
     this.#watch?.[Symbol.dispose]();
-    this.#watch = link.watchAllocations(credentials, async (batch) => {
-      await apply(batch);
-      if (batch.isFull && period === presence.period) this.#checkedPeriod = period;
-    });
+    this.#watch = link.watchAllocations(credentials, (batch) => void this.#receive(batch, period));
+  }
+
+  async #receive(batch: AllocationBatch, requestedPeriod: number): Promise<void> {
+    await this.#options.apply(batch);
+    if (batch.isFull && requestedPeriod === this.#options.presence.period) this.#checkedPeriod = requestedPeriod;
   }
 }
