@@ -12,8 +12,8 @@ export class ProgressSync {
   readonly #directory: string;
   readonly #timers: Timers;
   readonly #logger: Logger;
-  /** The files that have not changed since their sync was requested. */
-  readonly #requested = new Set<string>();
+  /** The files that have not changed since their sync was requested, each with the wait for that sync. */
+  readonly #requested = new Map<string, Promise<void>>();
   #latest: Promise<unknown> = Promise.resolve();
   #isFailing = false;
 
@@ -31,8 +31,14 @@ export class ProgressSync {
   /** Syncs the files and their folders. If that fails or takes too long, it logs the reason and resolves anyway. */
   async sync(paths: readonly string[]): Promise<void> {
     const due = [...new Set(paths)].filter((path) => !this.#requested.has(path));
-    if (due.length === 0) return;
-    for (const path of due) this.#requested.add(path);
+    if (due.length > 0) {
+      const waited = this.#syncInTime(due);
+      for (const path of due) this.#requested.set(path, waited);
+    }
+    await Promise.all(paths.flatMap((path) => this.#requested.get(path) ?? []));
+  }
+
+  async #syncInTime(due: readonly string[]): Promise<void> {
     const synced = this.#latest.then(() => this.#syncNow(due));
     this.#latest = synced;
     const problem = await new Promise<string | undefined>((resolve) => {
