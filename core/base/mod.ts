@@ -54,5 +54,6 @@ export { Semaphore } from "./semaphore.ts";
 export { meansOutOfFiles, meansOutOfSpace, OPEN_FILES_HINT, storageHint } from "./shortage.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
 export { sortedLazily } from "./sorted-lazily.ts";
+export { Turns } from "./turns.ts";
 export { withEllipsis } from "./ellipsis.ts";
 export { shellWord } from "./shell-word.ts";

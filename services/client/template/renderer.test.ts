@@ -31,3 +31,30 @@ test("a single allocation far beyond the memory limit fails only its own renderi
     { value: { output: "fine" } },
   ]);
 });
+
+const patient = new TemplateRenderer({ timeMs: 20_000, memoryMib: 256 });
+afterAll(() => patient.close());
+const renderAny = (source: string) => patient.render(text(source), new Map(), { ...settings, denied: [] });
+
+test.each([
+  ['{{ file (sprig_repeat 100000 "a") }}', "a path of more than 2048 characters"],
+  ['{{ $x := sprig_repeat 2000 "a" }}{{ range loop 5000 }}{{ file (print $x .) }}{{ end }}', "paths and parameters"],
+  ['{{ range loop 257 }}{{ writeToFile "a" "" "" "0644" "x" }}{{ end }}', "at most 256 files"],
+])("the worker refuses to return the result of %s", async (source, reason) => {
+  const pass = await renderAny(source);
+  expect(pass.ok ? "rendered" : pass.failure.message).toContain(reason);
+});
+
+test("the worker does not return the output of debugging functions", async () => {
+  expect(JSON.stringify(await renderAny('{{ spew_dump (sprig_repeat 100000 "a") }}')).length).toBeLessThan(1000);
+});
+
+test("a template does not fail because earlier ones have filled the memory of the worker", async () => {
+  const small = new TemplateRenderer({ timeMs: 20_000, memoryMib: 96 });
+  onTestFinished(() => small.close());
+  for (let index = 0; index < 30; index++) {
+    const source = `{{ key (sprig_repeat 4000000 "a") }}{{ sprig_fail "end ${index}" }}`;
+    const pass = await small.render(text(source), new Map(), settings);
+    expect(pass).toMatchObject({ failure: { message: expect.stringContaining(`end ${index}`) } });
+  }
+});

@@ -1,9 +1,8 @@
 import type { Duplex } from "node:stream";
-import { type Clock, err, noLeader, ok, type Result, type Timers } from "#core/base";
+import { type Clock, err, noLeader, ok, type Result, type Timers, Turns } from "#core/base";
 import { HeartbeatBundles } from "./heartbeat-bundles.ts";
 import { RelayBatches } from "./relay-batches.ts";
 import type { RelayKind } from "./relays.ts";
-import { Turns } from "./turns.ts";
 
 /** The maximum time that a request waits for a leader. */
 const HOLD_MAX_MS = 5000;

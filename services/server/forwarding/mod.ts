@@ -2,4 +2,3 @@
 export { LeaderRoute, type LeaderRoutePorts } from "./leader-route.ts";
 export { NodeGate } from "./node-gate.ts";
 export { acceptRelays, openRelay } from "./relays.ts";
-export { Turns } from "./turns.ts";

@@ -25,8 +25,7 @@ import {
   routeOf,
   upgradingOnlyWebSockets,
 } from "#core/api";
-import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
-import { Turns } from "#server/forwarding";
+import { err, type Failure, failure, failureOf, ok, type Result, Turns } from "#core/base";
 import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";

@@ -1,4 +1,4 @@
-import { Turns } from "#server/forwarding";
+import { Turns } from "#core/base";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest } from "./request.ts";
 

@@ -10,7 +10,7 @@ interface TurnOptions {
 
 /**
  * Limits the work for callers in one turn of the event loop. Serving thousands at once, or a few expensive ones, would
- * delay Raft's messages long enough to cause an election. The queue is bounded by the limits on connections and streams.
+ * delay heartbeats long enough to cause an election or to lose a node. The users of this class must bound its queue.
  */
 export class Turns {
   readonly #nextTurn: (run: () => void) => void;
