@@ -24,7 +24,7 @@ export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
 const FOLDER_MODE = 0o755;
 const LINKS_MAX = 40;
-/** The maximum number of names that are looked up for one path, including those in the targets of links. */
+/** The maximum number of names in one path and the targets of its links. Empty names and `.` cost time, so they count. */
 const STEPS_MAX = 256;
 
 export interface Owner {
@@ -80,6 +80,7 @@ function walk(root: string, path: string, trail: Pinned[], options: PinOptions):
     const name = names.shift();
     if (name === undefined) return true;
     if (steps === STEPS_MAX) throw systemError("ENAMETOOLONG");
+    if (name === "" || name === ".") continue;
     if (name === "..") {
       release(trail.splice(-1));
       if (trail.length === 0) return false;
@@ -133,9 +134,9 @@ function pin(path: string, within: string, flags: number): Pinned {
 
 /** Splits a path into names. Returns undefined for an absolute path that does not begin with the root. */
 function namesOf(root: string, path: string): string[] | undefined {
-  if (!isAbsolute(path)) return path.split(sep).filter((name) => name !== "" && name !== ".");
+  if (!isAbsolute(path)) return path.split(sep);
   const prefix = isWithin(root, path) ? root : realpathSync(root);
-  return isWithin(prefix, path) ? namesOf(root, `./${path.slice(prefix.length)}`) : undefined;
+  return isWithin(prefix, path) ? path.slice(prefix.length).split(sep) : undefined;
 }
 
 function release(entries: readonly Pinned[]): void {
