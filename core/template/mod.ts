@@ -53,6 +53,6 @@ export {
   type SetMember,
   TemplateSet,
 } from "./rendering/template-set.ts";
-export { secretForms, shownName, withoutSecrets } from "./rendering/redact.ts";
+export { SECRET_MARK, secretForms, shownName, withoutSecrets } from "./rendering/redact.ts";
 export { parseEnvFile } from "./rendering/env-file.ts";
 export { type CertificateRequest, makeCertificate } from "./certificates/certificate.ts";

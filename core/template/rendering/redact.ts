@@ -2,7 +2,9 @@ import type { Failure } from "#core/base";
 import type { Dependency } from "../data/dependency.ts";
 
 const LENGTH_MIN = 4;
-const MARK = "[redacted]";
+export const SECRET_MARK = "[redacted]";
+/** Replacing the shortest secrets makes a text at most this many times as long. */
+const GROWTH_MAX = 4;
 
 /**
  * Removes secrets from an error message. Secrets of fewer than four characters are only removed if they are a complete
@@ -12,7 +14,7 @@ const MARK = "[redacted]";
 export function redact(failure: Failure, secrets: readonly string[], source: string): Failure {
   const known = longestFirst(secretForms(secrets));
   if (known.length === 0) return failure;
-  const cleaned = (text: string): string => known.reduce(replaceSecret, redactDerived(text, source));
+  const cleaned = (text: string): string => replaceSecrets(redactDerived(text, source), known);
   return {
     ...failure,
     message: cleaned(failure.message),
@@ -22,7 +24,7 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
 
 /** Removes secrets from a string, such as the name of a dependency. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  return longestFirst(secretForms(secrets).filter((form) => form.length <= text.length)).reduce(replaceSecret, text);
+  return replaceSecrets(text, longestFirst(secretForms(secrets).filter((form) => form.length <= text.length)));
 }
 
 /** Returns the name of a dependency for messages, without its own secrets and without the given ones. */
@@ -111,15 +113,28 @@ function redactDerived(text: string, source: string): string {
   const shown = text.slice(reason).replace(QUOTED, (whole: string, ...found: unknown[]) => {
     const inner = found.slice(0, 3).find((one) => typeof one === "string") as string;
     const isHarmless = inner.length < 2 || source.includes(inner);
-    return isHarmless ? whole : whole.charAt(0) + MARK + whole.charAt(0);
+    return isHarmless ? whole : whole.charAt(0) + SECRET_MARK + whole.charAt(0);
   });
-  return text.slice(0, reason) + shown.replace(UNQUOTED, `$1 ${MARK}`);
+  return text.slice(0, reason) + shown.replace(UNQUOTED, `$1 ${SECRET_MARK}`);
+}
+
+/** Hides the whole text if it keeps growing, which happens when secrets match the marks of earlier ones. */
+function replaceSecrets(text: string, secrets: readonly string[]): string {
+  let cleaned = text;
+  for (const secret of secrets) {
+    cleaned = replaceSecret(cleaned, secret);
+    if (cleaned.length > GROWTH_MAX * text.length) return SECRET_MARK;
+  }
+  return cleaned;
 }
 
 function replaceSecret(text: string, secret: string): string {
   let cleaned = text;
   // The escaped form is replaced first, because it may contain the plain one.
   for (const form of new Set([JSON.stringify(secret).slice(1, -1), secret]))
-    cleaned = form.length >= LENGTH_MIN ? cleaned.replaceAll(form, MARK) : cleaned.replaceAll(`"${form}"`, `"${MARK}"`);
+    cleaned =
+      form.length >= LENGTH_MIN
+        ? cleaned.replaceAll(form, SECRET_MARK)
+        : cleaned.replaceAll(`"${form}"`, `"${SECRET_MARK}"`);
   return cleaned;
 }

@@ -1,7 +1,7 @@
 import { relative } from "node:path";
 import { TemplateSource, TemplateStatus } from "#core/model";
 import { empty } from "#core/schema";
-import { type Dependency, secretForms, shownName, type TemplateSet, withoutSecrets } from "#core/template";
+import { type Dependency, SECRET_MARK, secretForms, shownName, type TemplateSet, withoutSecrets } from "#core/template";
 import { encodedPath } from "./consul-queries.ts";
 import type { Item } from "./items.ts";
 import type { Renderings } from "./renderings.ts";
@@ -12,6 +12,10 @@ import type { TaskWatches } from "./task-watches.ts";
  * redacting secrets from their names is slow.
  */
 const LISTED_SOURCES_MAX = 200;
+/** The maximum of a text's length times the number of secrets that are searched in it. A job can choose both. */
+const SEARCH_COST_MAX = 50_000_000;
+/** A secret is searched only if the text contains this many of its first characters, and of its last ones. */
+const END_LENGTH = 4;
 
 export const ANONYMOUS_TEXT =
   "The task reads Consul without a token, so results may be empty; add task_identity to the consul block of the servers and run the job again";
@@ -38,8 +42,7 @@ export function statusOf(
     changeReason,
     ...(sources ?? []).map(({ name, problem }) => name + problem),
   ]);
-  const secrets = secretsIn(texts.join("\n"), parts.set, otherSecrets);
-  const clean = (text: string): string => withoutSecrets(text, secrets);
+  const clean = cleanerFor(texts.join("\n"), parts.set, otherSecrets);
   return all.map((status) => ({
     ...status,
     task,
@@ -62,26 +65,37 @@ export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
     const { problem } = watches.describe(dependency);
     if (problem === undefined || problem.code === "unavailable") continue;
     const text = `Cannot read ${shownName(dependency)}: ${withoutSecretsOf(dependency, problem.message)}`;
-    return [withoutSecrets(text, secretsIn(text, set, []))];
+    return [cleanerFor(text, set, [])(text)];
   }
   return [];
 }
 
 export function expiryText(set: TemplateSet, dependency: Dependency, reason: string): string {
   const text = `Cannot replace ${shownName(dependency)}, and ${withoutSecretsOf(dependency, reason)}`;
-  return withoutSecrets(text, secretsIn(text, set, []));
+  return cleanerFor(text, set, [])(text);
 }
 
 function withoutSecretsOf({ secrets = [] }: Dependency, text: string): string {
   return withoutSecrets(text, [...secrets, ...secrets.map(encodedPath)]);
 }
 
-/** Returns the secrets that occur in `text`, including URL-encoded ones, since errors quote request paths. */
-function secretsIn(text: string, { answers }: TemplateSet, others: readonly string[]): string[] {
+/**
+ * Returns a function that removes secrets from parts of `text`. That includes URL-encoded ones, since errors quote request
+ * paths. If the search would block the agent, the function hides everything.
+ */
+function cleanerFor(text: string, { answers }: TemplateSet, others: readonly string[]): (part: string) => string {
   const read = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));
   const secrets = secretForms([...read, ...others]);
   const encoded = text.includes("%") ? secrets.map(encodedPath) : [];
-  return [...secrets, ...encoded].filter((secret) => text.includes(secret));
+  const pieces = new Set<string>();
+  for (let at = 0; at < text.length; at++) pieces.add(text.slice(at, at + END_LENGTH));
+  const possible = [...secrets, ...encoded].filter(
+    (secret) =>
+      secret.length < END_LENGTH || (pieces.has(secret.slice(0, END_LENGTH)) && pieces.has(secret.slice(-END_LENGTH))),
+  );
+  if (possible.length * text.length > SEARCH_COST_MAX) return (part) => part && SECRET_MARK;
+  const found = possible.filter((secret) => text.includes(secret));
+  return (part) => withoutSecrets(part, found);
 }
 
 function describe({ id, block, text, destination }: Item, parts: Parts, listedMax: number): TemplateStatus {
