@@ -44,6 +44,7 @@ export class TemplateRenderer {
   #deadline: NodeJS.Timeout | undefined;
   #idle: NodeJS.Timeout | undefined;
   #isReady = false;
+  #hasRendered = false;
   #isClosed = false;
 
   constructor(limits: RendererLimits = rendererLimits) {
@@ -107,18 +108,31 @@ export class TemplateRenderer {
     if (message === "ready") {
       clearInterval(this.#deadline);
       this.#isReady = true;
-    } else this.#finish(message.pass);
+    } else {
+      this.#hasRendered = true;
+      this.#finish(message.pass);
+    }
     this.#next();
   }
 
   /** Handles a worker that exited by itself, for example because it ran out of memory. */
   #failed({ isOutOfMemory, reason }: WorkerEnd): void {
+    if (isOutOfMemory && this.#hasRendered && this.#current) return this.#repeat(this.#current);
     const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };
     const what = isOutOfMemory
       ? `took more than ${this.#limits.memoryMib} MiB of memory`
       : `could not be rendered, because the worker process failed (${reason})`;
     this.#forget();
     this.#finish(err(isOutOfMemory ? "too_large" : "internal", `${file}: execute: the template ${what}`));
+    this.#next();
+  }
+
+  /** Tries again in a new worker, because the caches of other tasks' templates may have filled the old one. */
+  #repeat(current: Waiting): void {
+    clearInterval(this.#deadline);
+    this.#queue.unshift(current);
+    this.#current = undefined;
+    this.#forget();
     this.#next();
   }
 
@@ -145,6 +159,7 @@ export class TemplateRenderer {
     const worker = this.#worker;
     this.#worker = undefined;
     this.#isReady = false;
+    this.#hasRendered = false;
     return worker;
   }
 

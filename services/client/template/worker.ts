@@ -17,6 +17,7 @@ import {
 } from "#core/template";
 import { answerRequests } from "#integrations/worker-process";
 import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
+import { boundedReply } from "./reply.ts";
 import { refusePath } from "./sandbox.ts";
 
 const PLUGIN_OUTPUT_MAX = 1024 * 1024;
@@ -67,4 +68,4 @@ function renderJob(cache: TemplateCache, { text, answers, settings }: RenderJob)
 }
 
 const cache = new TemplateCache();
-answerRequests((job: RenderJob): RenderReply => ({ pass: renderJob(cache, job) }));
+answerRequests((job: RenderJob): RenderReply => ({ pass: boundedReply(renderJob(cache, job)) }));
