@@ -21,6 +21,14 @@ export class Semaphore {
     else this.#waiting.set(owner, [begin]);
   }
 
+  /** Removes a caller from the queue, unless it has already begun. */
+  withdraw(begin: () => void, owner = ""): void {
+    const queue = this.#waiting.get(owner) ?? [];
+    const index = queue.indexOf(begin);
+    if (index !== -1) queue.splice(index, 1);
+    if (queue.length === 0) this.#waiting.delete(owner);
+  }
+
   release(): void {
     const [first] = this.#waiting;
     if (!first) return void this.#free++;

@@ -178,12 +178,14 @@ export class TemplateSet {
     const due = this.#states.filter(
       (state) => state.isStale && !state.hasFailed && state.late === undefined && this.#isDue(state, nowMs),
     );
+    // One map serves all of them, since a map for each would need memory for every pair of template and answer.
+    const late = new Map<string, ChangeTime>();
     for (const state of due) {
       state.isStale = false;
       state.isUrgent = false;
       state.firstChangeMs = undefined;
       state.lastChangeMs = undefined;
-      state.late = new Map();
+      state.late = late;
     }
     return due.map(({ member }) => member.id);
   }
@@ -236,7 +238,8 @@ export class TemplateSet {
     state.output = pass.output;
     if (isChanged || state.mustWrite)
       effects.push({ kind: "write", id: state.member.id, output: pass.output, files: pass.writes });
-    state.mustWrite = false;
+    // If the template was invalidated during this rendering, its owner may already have skipped the write.
+    state.mustWrite &&= state.isStale;
     return isChanged;
   }
 

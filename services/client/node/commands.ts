@@ -131,9 +131,10 @@ export class ClientCommands {
     if (!runner.ok) return runner;
     if (task !== "" && !runner.value.hasTask(task)) return err("not_found", `the allocation has no task "${task}"`);
     const chosen = runner.value.templates.filter(({ name }) => task === "" || name === task);
-    if (!rendersFirst) return ok(chosen.flatMap(({ name, templates }) => templates?.status(name) ?? []));
-    const rendered = await Promise.all(chosen.flatMap(({ name, templates }) => templates?.renderNow(name) ?? []));
-    return ok(rendered.flat());
+    const statuses = chosen.flatMap(
+      ({ name, templates }) => (rendersFirst ? templates?.renderNow(name) : templates?.statusInTurn(name)) ?? [],
+    );
+    return ok((await Promise.all(statuses)).flat());
   }
 
   async usage(allocId: string, task = ""): Promise<Result<AllocResourceUsage>> {

@@ -1,15 +1,21 @@
 import { type Failure, failure } from "#core/base";
 import { consulAnswer, type Dependency } from "#core/template";
 import type { ConsulObserver, ConsulQuery } from "#client/consul";
+import type { TaskShare } from "./budget.ts";
 import { consulQueryOf } from "./consul-queries.ts";
 import { type OnAnswer, refusedWatch, type SourceWatch } from "./task-watches.ts";
 
 /** Watches a query with the cluster and the token of one task. */
 export type WatchConsul = (query: ConsulQuery, observer: ConsulObserver) => Disposable;
 
+interface ConsulAccess {
+  readonly watch: WatchConsul;
+  readonly share: TaskShare;
+}
+
 type NodeDependency = Extract<Dependency, { readonly kind: "node" }>;
 
-export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswer: OnAnswer): SourceWatch {
+export function watchConsul(consul: ConsulAccess, dependency: Dependency, onAnswer: OnAnswer): SourceWatch {
   if (dependency.kind === "node" && dependency.node === "") return watchOwnNode(consul, dependency, onAnswer);
   if (dependency.kind === "datacenters" && dependency.ignoresFailing)
     return watchReachable(consul, dependency, onAnswer);
@@ -28,24 +34,38 @@ export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswe
  * Watches a query, and passes each parsed response to `use`. While Consul is unavailable or refuses the query, the
  * templates keep the last value.
  */
-function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown, text: string) => void): SourceWatch {
+function watchBody(consul: ConsulAccess, query: ConsulQuery, use: (body: unknown, text: string) => void): SourceWatch {
   let problem: Failure | undefined;
   let isAnonymous = false;
-  const watch = consul(query, {
+  let unread: { readonly text: string | undefined } | undefined;
+  const read = (): void => {
+    if (unread === undefined) return;
+    const { text } = unread;
+    unread = undefined;
+    try {
+      use(text === undefined ? undefined : JSON.parse(text), text ?? "");
+    } catch {
+      // The original error is dropped, because it may quote the response, which may contain secrets.
+      problem = failure("corrupt", "the response is not in Consul's format; check the address of the consul block");
+    }
+  };
+  const watch = consul.watch(query, {
     changed({ text }) {
-      try {
-        problem = undefined;
-        use(text === undefined ? undefined : JSON.parse(text), text ?? "");
-      } catch {
-        // The original error is dropped, because it may quote the response, which may contain secrets.
-        problem = failure("corrupt", "the response is not in Consul's format; check the address of the consul block");
-      }
+      const isQueued = unread !== undefined;
+      problem = undefined;
+      unread = { text };
+      // Thousands of watches may share this response, and each of them parses it.
+      if (!isQueued) void consul.share.inTurn(read);
     },
     degraded: (reason) => void (problem = reason),
     recovered: () => void (problem = undefined),
     anonymous: (is) => void (isAnonymous = is),
   });
-  return { stop: () => watch[Symbol.dispose](), condition: () => ({ problem, isAnonymous }) };
+  const stop = (): void => {
+    unread = undefined;
+    watch[Symbol.dispose]();
+  };
+  return { stop, condition: () => ({ problem, isAnonymous }) };
 }
 
 function decodedKeys(body: unknown): unknown {
@@ -60,7 +80,7 @@ function versionOf(text: string): string | undefined {
   return newest === 0 ? undefined : `index ${newest}`;
 }
 
-function watchOwnNode(consul: WatchConsul, dependency: NodeDependency, onAnswer: OnAnswer): SourceWatch {
+function watchOwnNode(consul: ConsulAccess, dependency: NodeDependency, onAnswer: OnAnswer): SourceWatch {
   let current = watchBody(consul, { path: "/agent/self", by: "hash", needs: "agent:read" }, (body) => {
     const node = (body as { Config: { NodeName: string } }).Config.NodeName;
     current.stop();
@@ -70,7 +90,7 @@ function watchOwnNode(consul: WatchConsul, dependency: NodeDependency, onAnswer:
 }
 
 /** Lists the datacenters whose catalog answers. */
-function watchReachable(consul: WatchConsul, dependency: Dependency, onAnswer: OnAnswer): SourceWatch {
+function watchReachable(consul: ConsulAccess, dependency: Dependency, onAnswer: OnAnswer): SourceWatch {
   let probes: Disposable[] = [];
   const stopProbes = (): void => probes.forEach((probe) => probe[Symbol.dispose]());
   const list = watchBody(consul, consulQueryOf(dependency), (body) => {
@@ -84,7 +104,7 @@ function watchReachable(consul: WatchConsul, dependency: Dependency, onAnswer: O
     };
     stopProbes();
     probes = names.map((dc) =>
-      consul(
+      consul.watch(
         { path: "/catalog/services", query: { dc }, by: "index" },
         { changed: note(dc, true), recovered: note(dc, true), degraded: note(dc, false) },
       ),

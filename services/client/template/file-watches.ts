@@ -1,39 +1,68 @@
 import { join } from "node:path";
-import type { Timers } from "#core/base";
+import type { TimerHandle, Timers } from "#core/base";
 import type { Answer } from "#core/template";
 import { isWithin } from "#client/confined";
+import type { TaskShare } from "./budget.ts";
 import { FILE_BYTES_MAX, readInside, versionOf } from "./files.ts";
 import type { Sandbox } from "./protocol.ts";
 import { absolutePath } from "./sandbox.ts";
 
 const FILE_INTERVAL_MS = 2000;
 
-/** Watches the files that the templates of one task read. Their total size is limited to `FILE_BYTES_MAX`. */
+/**
+ * Watches the files that the templates of one task read. Their total size is limited to `FILE_BYTES_MAX`. A task can make
+ * its paths slow to resolve, so it checks one file at a time, in the turns that all templates of the node share.
+ */
 export class FileWatches {
   readonly #sandbox: Sandbox;
   readonly #timers: Timers;
+  readonly #share: TaskShare;
   readonly #lengths = new Map<string, number>();
+  readonly #checks = new Set<() => void>();
+  readonly #due = new Set<() => void>();
+  #round: Promise<void> | undefined;
+  #timer: TimerHandle | undefined;
 
-  constructor(sandbox: Sandbox, timers: Timers) {
+  constructor(sandbox: Sandbox, timers: Timers, share: TaskShare) {
     this.#sandbox = sandbox;
     this.#timers = timers;
+    this.#share = share;
   }
 
-  watch(path: string, onAnswer: (answer: Answer) => void): { stop(): void; refresh(): void } {
+  watch(path: string, onAnswer: (answer: Answer) => void): { stop(): void; refresh(): Promise<void> } {
     let known: string | undefined;
-    const look = (): void => {
-      timer.cancel();
-      timer = this.#timers.after(FILE_INTERVAL_MS, look);
+    const check = (): void => {
       const version = versionOf(this.#sandbox, path);
       if (version !== known) onAnswer(this.#read(path));
       known = version;
     };
-    let timer = this.#timers.after(0, look);
+    this.#checks.add(check);
+    void this.#request(check);
     const stop = (): void => {
-      timer.cancel();
+      this.#checks.delete(check);
+      this.#due.delete(check);
       this.#lengths.delete(path);
+      if (this.#checks.size > 0) return;
+      this.#timer?.cancel();
+      this.#timer = undefined;
     };
-    return { stop, refresh: look };
+    return { stop, refresh: () => this.#request(check) };
+  }
+
+  #request(check: () => void): Promise<void> {
+    this.#due.add(check);
+    // The round begins later, because a source must not answer before `watch` has returned.
+    return (this.#round ??= Promise.resolve().then(() => this.#checkDue()));
+  }
+
+  async #checkDue(): Promise<void> {
+    for (const check of this.#due) await this.#share.inTurn(() => (this.#due.delete(check) ? check() : undefined));
+    this.#round = undefined;
+    if (this.#checks.size === 0) return;
+    this.#timer ??= this.#timers.after(FILE_INTERVAL_MS, () => {
+      this.#timer = undefined;
+      for (const check of this.#checks) void this.#request(check);
+    });
   }
 
   #read(path: string): Answer {

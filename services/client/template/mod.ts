@@ -3,6 +3,7 @@
  * or uses too much memory. Templates can only read and write files in the folders of their allocation. The caller of
  * this module restarts or signals the task when a template changes.
  */
+export { NodeBudget } from "./budget.ts";
 export { FILE_BYTES_MAX, readInside } from "./files.ts";
 export type { TemplateMarks } from "./history.ts";
 export { NodeTemplates, type NodeTemplatesOptions } from "./node-templates.ts";

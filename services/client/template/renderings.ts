@@ -9,6 +9,7 @@ import {
   type TemplateText,
   type VariableScope,
 } from "#core/template";
+import type { TaskShare } from "./budget.ts";
 import { readInside } from "./files.ts";
 import { hashOf, TemplateHistory, type TemplateMarks } from "./history.ts";
 import type { Item } from "./items.ts";
@@ -28,13 +29,15 @@ export interface RenderingOptions {
   readonly variableScope?: VariableScope;
   readonly denied: readonly string[];
   readonly renderer: Renderer;
+  readonly share: TaskShare;
   readonly clock: Clock;
 }
 
 interface CompleteRendering {
   readonly count: number;
   readonly timeMs: number;
-  readonly answers: Answers;
+  /** The references are weak, because values that have been replaced no longer count towards any limit. */
+  readonly answers: ReadonlyMap<string, WeakRef<Answer>>;
 }
 
 /** Renders the templates of one task, and remembers when and why each of them has changed. */
@@ -60,10 +63,12 @@ export class Renderings {
    * that it still matches the last rendering.
    */
   async render(item: Item, answers: Answers, keepsFile: boolean): Promise<Result<Pass>> {
-    const output = item.block.once && this.history.wasRendered(item.id) ? this.#readFile(item) : undefined;
+    const { share } = this.#options;
+    const output =
+      item.block.once && this.history.wasRendered(item.id) ? await share.inTurn(() => this.#readFile(item)) : undefined;
     // An empty file may be the result of a power failure, so it is rendered again.
     if (output) return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
-    const pass = await this.#renderWithOwnAnswers(item, answers);
+    const pass = await share.withWorker(() => this.#renderWithOwnAnswers(item, answers));
     if (!pass.ok) return pass;
     this.#used.set(item.id, pass.value.used);
     if (pass.value.output !== undefined) return ok(this.#note(item, pass.value, answersTo(pass.value.used, answers)));
@@ -102,7 +107,8 @@ export class Renderings {
     const inputs = hashOf([item.text.source, Array.from(answers.values(), encodeAnswer)]);
     const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
     const noted = this.history.note(item.id, inputs, pass, () => this.#readFile(item), explain);
-    this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers });
+    const references = new Map(Array.from(answers, ([name, answer]) => [name, new WeakRef(answer)]));
+    this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers: references });
     return noted;
   }
 
@@ -110,7 +116,7 @@ export class Renderings {
     const before = this.last(id)?.answers;
     if (before === undefined)
       return this.history.wasRendered(id) ? "a source changed while it was not watched" : "first rendering";
-    const changed = used.filter(({ name }) => before.has(name) && before.get(name) !== answers.get(name));
+    const changed = used.filter(({ name }) => before.has(name) && before.get(name)?.deref() !== answers.get(name));
     return changed.length > 0 ? `${missingText(changed, answers)} changed` : "the file was changed or removed";
   }
 

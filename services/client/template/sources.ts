@@ -9,6 +9,7 @@ import {
   variableListAnswer,
 } from "#core/template";
 import type { TaskSecrets } from "#client/vault";
+import type { TaskShare } from "./budget.ts";
 import { watchConsul, type WatchConsul } from "./consul-source.ts";
 import type { SharedQueries } from "./queries.ts";
 import { type DependencySources, type OnAnswer, originOf, refusedWatch, type SourceWatch } from "./task-watches.ts";
@@ -28,11 +29,16 @@ const NO_VAULT = "the task has no token for Vault; add a vault block to it";
 const NO_CLUSTER = "the task has no token for Vault; enable its cluster in a vault block of this node's configuration";
 
 /** Provides the values of Consul, Vault and the servers to the templates of a task. */
-export function liveSources(queries: SharedQueries, task: TaskAccess, region: string): DependencySources {
+export function liveSources(
+  queries: SharedQueries,
+  task: TaskAccess,
+  region: string,
+  share: TaskShare,
+): DependencySources {
   return {
     watch(dependency, onAnswer, onExpiry) {
       const origin = originOf(dependency);
-      if (origin === "consul") return watchConsul(task.consul, dependency, onAnswer);
+      if (origin === "consul") return watchConsul({ watch: task.consul, share }, dependency, onAnswer);
       if (origin === "vault")
         return task.vault
           ? watchVault(task.vault, dependency as VaultDependency, onAnswer, onExpiry)
@@ -53,8 +59,11 @@ function follow(reader: Reader, dependency: Dependency, onAnswer: OnAnswer): Sou
   if (dependency.kind === "variableList")
     return watchVariables(reader, dependency.prefix, (listed) => onAnswer(variableListAnswer(listed)));
   const list = dependency.kind === "nomadService" ? `service/${encodeURIComponent(dependency.service)}` : "services";
-  return reader.queries.watch(`/v1/${list}?namespace=${encodeURIComponent(reader.task.allocation.namespace)}`, (rows) =>
-    onAnswer(answerOf(dependency, rows ?? [])),
+  const { namespace } = reader.task.allocation;
+  return reader.queries.watch(
+    namespace,
+    `/v1/${list}?namespace=${encodeURIComponent(namespace)}`,
+    (rows, responseLength) => onAnswer(answerOf(dependency, rows ?? []), { responseLength }),
   );
 }
 

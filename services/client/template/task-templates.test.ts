@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { failure, Prng } from "#core/base";
+import { failure, Prng, Turns } from "#core/base";
 import { ChangeScript, Template, type TemplateDraft, WaitConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { type Answer, deniedByDefault } from "#core/template";
 import { systemFailure, writeInside } from "#client/confined";
-import { TaskTemplates, TemplateRenderer } from "#client/template";
+import { NodeBudget, TaskTemplates, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
 import type { AnswerDetails, OnAnswer, SourceWatch } from "./task-watches.ts";
 
@@ -28,16 +28,16 @@ class Play {
   readonly lines: string[] = [];
   readonly time = new ManualTime();
   readonly #watchers = new Map<string, OnAnswer>();
-  readonly templates: TaskTemplates;
+  templates!: TaskTemplates;
   /** These members are added to each new watch. */
   extras: Pick<SourceWatch, "condition" | "refresh"> = {};
   /** Writes fail with a full disk for the files whose path ends with this string. */
   fullFor: string | undefined;
   refusals = 0;
 
-  constructor(...blocks: Partial<Template>[]) {
+  async start(...blocks: Partial<Template>[]): Promise<this> {
     const tell = (line: string): void => void this.lines.push(line.replaceAll(root, "ROOT"));
-    const prepared = TaskTemplates.prepare({
+    const prepared = await TaskTemplates.prepare({
       templates: blocks.map((block) =>
         empty(Template, { changeMode: "restart", ...block } as TemplateDraft as Template),
       ),
@@ -47,6 +47,7 @@ class Play {
       addresses: [],
       denied: deniedByDefault,
       renderer,
+      share: new NodeBudget(new Turns(setImmediate), Infinity).shareFor("default"),
       writeFile: (top, path, ...rest) => {
         if (this.fullFor === undefined || !path.endsWith(this.fullFor)) return writeInside(top, path, ...rest);
         this.refusals++;
@@ -75,6 +76,7 @@ class Play {
     if (!prepared.ok) throw new Error(prepared.failure.message);
     this.templates = prepared.value;
     this.templates.start();
+    return this;
   }
 
   say(name: string, answer: Answer, details?: AnswerDetails): void {
@@ -93,7 +95,11 @@ const value = (text: string, secrets: string[] = []): Answer => ({ kind: "value"
 const written = (path: string): string => readFileSync(join(root, "task", path), "utf8");
 
 test("a task waits for the values of its templates, reports them as missing, starts, and restarts after a change", async () => {
-  const play = new Play({ embeddedTmpl: 'a={{ key "a" }} {{ env "NAME" }}', destPath: "local/out", wait });
+  const play = await new Play().start({
+    embeddedTmpl: 'a={{ key "a" }} {{ env "NAME" }}',
+    destPath: "local/out",
+    wait,
+  });
   expect(await play.next(1)).toEqual(["watch kv.block(a)"]);
   await play.time.pass(3000);
   expect(await play.next(1)).toEqual(["Missing: kv.block(a)"]);
@@ -113,7 +119,7 @@ test("a task waits for the values of its templates, reports them as missing, sta
 
 test("the variables of environment files are passed to the task when it starts and when it restarts", async () => {
   const block = { embeddedTmpl: 'K={{ key "a" }}\nL=1', destPath: "secrets/e.env", envvars: true, wait };
-  const play = new Play(block, { embeddedTmpl: "L=2", destPath: "secrets/f.env", envvars: true });
+  const play = await new Play().start(block, { embeddedTmpl: "L=2", destPath: "secrets/f.env", envvars: true });
   await play.next(1);
   play.say("kv.block(a)", value("x"));
   expect(await play.next(1)).toEqual(['ready {"K":"x","L":"2"}']);
@@ -123,7 +129,12 @@ test("the variables of environment files are passed to the task when it starts a
 });
 
 test("a task that is not restarted is warned once that its environment has an outdated leased secret", async () => {
-  const play = new Play({ embeddedTmpl: 'K={{ key "a" }}', destPath: "secrets/e", envvars: true, changeMode: "noop" });
+  const play = await new Play().start({
+    embeddedTmpl: 'K={{ key "a" }}',
+    destPath: "secrets/e",
+    envvars: true,
+    changeMode: "noop",
+  });
   play.extras = { condition: () => ({ leaseEndTimeMs: 1 }) };
   await play.next(1);
   play.say("kv.block(a)", value("first"));
@@ -137,7 +148,7 @@ test("a task that is not restarted is warned once that its environment has an ou
 
 test("a change sends a signal or runs a script if the template asks for it", async () => {
   const changeScript = empty(ChangeScript, { command: "/bin/reload", timeoutNs: 5e9, runOnFirstRender: true });
-  const play = new Play(
+  const play = await new Play().start(
     { embeddedTmpl: '{{ key "a" }}', destPath: "local/a", changeMode: "signal", changeSignal: "SIGUSR1", wait },
     { embeddedTmpl: '{{ key "a" }}', destPath: "local/b", changeMode: "script", changeScript, wait },
   );
@@ -150,7 +161,7 @@ test("a change sends a signal or runs a script if the template asks for it", asy
 });
 
 test("a change that adds a dependency waits for one quiet period only, and renders no other template", async () => {
-  const play = new Play(
+  const play = await new Play().start(
     { embeddedTmpl: '{{ key (key "a") }}', destPath: "local/out", wait },
     { embeddedTmpl: "fixed", destPath: "local/fixed" },
   );
@@ -169,7 +180,7 @@ test("a change that adds a dependency waits for one quiet period only, and rende
 });
 
 test("a task keeps its file when a value disappears, and an event names the value", async () => {
-  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
   await play.next(1);
   play.say("kv.block(a)", value("1"));
   await play.next(1);
@@ -187,7 +198,7 @@ test("a task keeps its file when a value disappears, and an event names the valu
  * that function.
  */
 async function playWithSlowSource(): Promise<{ play: Play; reads: (() => void)[] }> {
-  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
   const reads: (() => void)[] = [];
   play.extras = { refresh: () => new Promise((answer) => reads.push(answer)) };
   await play.next(1);
@@ -222,7 +233,7 @@ test("`renderNow` does not reuse a read that began before the call", async () =>
 });
 
 test("a task that starts during the splay is not restarted for the same change", async () => {
-  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", splayNs: 5e9 });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", splayNs: 5e9 });
   await play.next(1);
   play.say("kv.block(a)", value("1"));
   await play.next(1);
@@ -234,13 +245,16 @@ test("a task that starts during the splay is not restarted for the same change",
 });
 
 test("a task fails if its templates make too many queries to Consul", async () => {
-  const play = new Play({ embeddedTmpl: "{{ range loop 1025 }}{{ key (print .) }}{{ end }}", destPath: "local/out" });
+  const play = await new Play().start({
+    embeddedTmpl: "{{ range loop 1025 }}{{ key (print .) }}{{ end }}",
+    destPath: "local/out",
+  });
   expect((await play.next(1)).at(-1)).toContain("at most 1024 queries to Consul");
 });
 
 test("a file that a template reads is checked for changes", async () => {
   writeFileSync(join(root, "task/local/in"), "one");
-  const play = new Play({ embeddedTmpl: '{{ file "local/in" }}', destPath: "local/out", wait });
+  const play = await new Play().start({ embeddedTmpl: '{{ file "local/in" }}', destPath: "local/out", wait });
   await eventually("the first look at the file", async () => {
     await play.time.pass(1);
     return play.lines.length > 0;
@@ -253,7 +267,7 @@ test("a file that a template reads is checked for changes", async () => {
 });
 
 test("a template error fails the task, and the message does not contain the secret", async () => {
-  const play = new Play({ embeddedTmpl: '{{ key "a" | parseInt }}', destPath: "local/out" });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" | parseInt }}', destPath: "local/out" });
   await play.next(1);
   play.say("kv.block(a)", value("hunter22", ["hunter22"]));
   const lines = await play.next(2);
@@ -262,29 +276,29 @@ test("a template error fails the task, and the message does not contain the secr
 });
 
 test("a template that never ends fails its own task and no other", async () => {
-  const play = new Play({ embeddedTmpl: "{{ range loop 9000000000 }}{{ end }}", destPath: "local/out" });
-  const other = new Play({ embeddedTmpl: "fine", destPath: "local/fine" });
+  const play = await new Play().start({ embeddedTmpl: "{{ range loop 9000000000 }}{{ end }}", destPath: "local/out" });
+  const other = await new Play().start({ embeddedTmpl: "fine", destPath: "local/fine" });
   expect((await play.next(1))[0]).toContain("the template took more than 2000000 steps");
   expect(await other.next(1)).toEqual(["ready {}"]);
 });
 
-test("a source outside of the allocation is refused before anything is rendered", () => {
-  expect(() => new Play({ sourcePath: "/etc/hostname", destPath: "local/out" })).toThrow(
+test("a source outside of the allocation is refused before anything is rendered", async () => {
+  await expect(new Play().start({ sourcePath: "/etc/hostname", destPath: "local/out" })).rejects.toThrow(
     "template: template source path escapes alloc directory",
   );
-  expect(() => new Play({ embeddedTmpl: "x", destPath: "../../out" })).toThrow(
+  await expect(new Play().start({ embeddedTmpl: "x", destPath: "../../out" })).rejects.toThrow(
     "template: template destination path escapes alloc directory",
   );
 });
 
 test("the status names a destination relative to the folder of the task", async () => {
-  const play = new Play({ embeddedTmpl: "x", destPath: join(root, "task/local/out") });
+  const play = await new Play().start({ embeddedTmpl: "x", destPath: join(root, "task/local/out") });
   await play.next(1);
   expect(play.templates.status("task")).toMatchObject([{ destination: "local/out" }]);
 });
 
 test("a full disk delays the change of one file, and the task is told when the file has been written", async () => {
-  const play = new Play(
+  const play = await new Play().start(
     { embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait },
     { embeddedTmpl: '{{ key "a" }}', destPath: "local/other", changeMode: "signal", changeSignal: "SIGHUP", wait },
   );
@@ -305,13 +319,13 @@ test("a full disk delays the change of one file, and the task is told when the f
 });
 
 test("a full disk fails a task that has not started", async () => {
-  const play = new Play({ embeddedTmpl: "x", destPath: "local/out" });
+  const play = await new Play().start({ embeddedTmpl: "x", destPath: "local/out" });
   play.fullFor = "local/out";
   expect(await play.next(1)).toEqual(["Template failed: write ROOT/task/local/out: no space left on device"]);
 });
 
 test("a response counts towards the size limit of a task even if its value has not changed", async () => {
-  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out" });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out" });
   await play.next(1);
   play.say("kv.block(a)", value("1"), { responseLength: 64 * 1024 * 1024 });
   expect(await play.next(1)).toEqual(["ready {}"]);
@@ -320,7 +334,11 @@ test("a response counts towards the size limit of a task even if its value has n
 });
 
 test("the status does not show the previous secret while a change is pending", async () => {
-  const play = new Play({ embeddedTmpl: '{{ with key "a" }}{{ key . }}{{ end }}', destPath: "local/out", wait });
+  const play = await new Play().start({
+    embeddedTmpl: '{{ with key "a" }}{{ key . }}{{ end }}',
+    destPath: "local/out",
+    wait,
+  });
   play.extras = { condition: () => ({ problem: failure("denied", "GET /kv/OLD%20word") }) };
   await play.next(1);
   play.say("kv.block(a)", value("OLD word", ["OLD word"]));
@@ -335,7 +353,7 @@ test("the status does not show the previous secret while a change is pending", a
 });
 
 test("one event and the status say that a task reads Consul without a token", async () => {
-  const play = new Play({ embeddedTmpl: '{{ key "a" }}{{ key "b" }}', destPath: "local/out" });
+  const play = await new Play().start({ embeddedTmpl: '{{ key "a" }}{{ key "b" }}', destPath: "local/out" });
   play.extras = { condition: () => ({ isAnonymous: true }) };
   await play.next(2);
   for (const name of ["kv.block(a)", "kv.block(b)"]) play.say(name, value(""));
@@ -345,7 +363,7 @@ test("one event and the status say that a task reads Consul without a token", as
 });
 
 test("an event names the destination if one of several templates fails", async () => {
-  const play = new Play(
+  const play = await new Play().start(
     { embeddedTmpl: "x", destPath: "local/a" },
     { embeddedTmpl: "{{ nope }}", destPath: "local/b" },
   );

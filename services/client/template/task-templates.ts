@@ -1,6 +1,6 @@
 import { relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { err, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+import { ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Template, TemplateStatus } from "#core/model";
 import {
   type Answer,
@@ -13,10 +13,12 @@ import {
   TemplateSet,
   withoutSecrets,
 } from "#core/template";
+import { Deliveries } from "./deliveries.ts";
 import { FileWatches } from "./file-watches.ts";
 import type { TemplateMarks } from "./history.ts";
-import { type Item, itemOf, memberOf } from "./items.ts";
+import { type Item, memberOf, readItems } from "./items.ts";
 import { isDiskTrouble, type OutputOptions, writeOutput } from "./outputs.ts";
+import { PassSizes } from "./pass-sizes.ts";
 import type { Sandbox } from "./protocol.ts";
 import { type RenderingOptions, Renderings } from "./renderings.ts";
 import type { TemplateSettings } from "./settings.ts";
@@ -77,15 +79,6 @@ const REQUEST_WAIT_MS = 4000;
 /** The pause before a write is retried after a disk error. It doubles with each attempt. */
 const RETRY_FIRST_MS = 1000;
 const RETRY_MAX_MS = 30_000;
-/** The maximum total size of a task's template sources, and also of their results. Both are kept in memory. */
-const TASK_BYTES_MAX = 32 * 1024 * 1024;
-const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYTES_MAX} bytes`;
-/**
- * The maximum total size of a task's environment files. The agent parses them on its main thread, and Linux usually
- * allows only 2 MiB for variables and arguments together.
- */
-const ENV_BYTES_MAX = 1024 * 1024;
-const ENV_TOO_LARGE = `the environment files of the task are together longer than ${ENV_BYTES_MAX} bytes; pass long values in files`;
 
 /** Manages the templates of one task: reads their sources, renders them, writes the results, and tells the observer. */
 export class TaskTemplates {
@@ -96,7 +89,8 @@ export class TaskTemplates {
   readonly #watches: TaskWatches;
   readonly #environments = new Map<string, ReadonlyMap<string, string>>();
   readonly #timers = new Set<TimerHandle>();
-  readonly #lengths = new Map<string, number>();
+  readonly #sizes: PassSizes;
+  readonly #deliveries: Deliveries;
   readonly #renderings: Renderings;
   /** The templates whose newest output could not be written because of a disk error, each with its warning. */
   readonly #unwritten = new Map<string, string>();
@@ -112,7 +106,6 @@ export class TaskTemplates {
   #starts = 0;
   /** The value of `#starts` when the task was last warned that its environment variables are out of date. */
   #warnedStart: number | undefined;
-  #undelivered = 0;
   #wake: TimerHandle | undefined;
   #lastMissing: readonly string[] = [];
   #hasWarnedOfToken = false;
@@ -124,7 +117,9 @@ export class TaskTemplates {
     this.#sandbox = sandbox;
     this.#items = new Map(items.map((item) => [item.id, item]));
     this.#renderings = new Renderings(options, sandbox);
-    this.#watches = new TaskWatches(options.sources, new FileWatches(sandbox, options.timers), options.clock, {
+    this.#sizes = new PassSizes(options.share);
+    this.#deliveries = new Deliveries(options, () => void options.share.inTurn(() => this.#tellDelivered()));
+    this.#watches = new TaskWatches(options, new FileWatches(sandbox, options.timers, options.share), {
       changed: (dependency, answer, isUrgent) => this.#receive(dependency, answer, isUrgent),
       expires: (dependency, text) => options.observer.warn(this.#clean(expiryText(this.#set, dependency, text))),
       failed: (reason) => this.#fail(`Template failed: ${reason}`),
@@ -137,7 +132,7 @@ export class TaskTemplates {
   }
 
   /** Reads the sources of the templates. Fails if a source cannot be read, or if a path is outside the allocation. */
-  static prepare(options: TaskTemplatesOptions): Result<TaskTemplates> {
+  static async prepare(options: TaskTemplatesOptions): Promise<Result<TaskTemplates>> {
     const roots = [options.taskDirectory, options.sharedDirectory];
     const sandbox: Sandbox = {
       base: options.taskDirectory,
@@ -145,25 +140,27 @@ export class TaskTemplates {
       isIsolated: options.isIsolated,
       readsAllFiles: options.settings?.readsAllFiles,
     };
-    const items: Item[] = [];
-    let length = 0;
-    for (const [index, block] of options.templates.entries()) {
-      const item = itemOf(block, String(index), sandbox);
-      if (!item.ok) return item;
-      length += item.value.text.source.length;
-      if (length > TASK_BYTES_MAX) return err("too_large", `template: ${TOO_LARGE}`);
-      items.push(item.value);
-    }
-    return ok(new TaskTemplates(options, sandbox, items));
+    const items = await readItems(options.templates, sandbox, options.share);
+    if (items.ok) return ok(new TaskTemplates(options, sandbox, items.value));
+    options.share.close();
+    return items;
   }
 
   start(): void {
+    const { share } = this.#options;
+    share.onEvicted = (reason) => this.#fail(`Template failed: ${reason}`);
+    if (share.eviction) share.onEvicted(share.eviction);
     this.#step();
   }
 
   /** Notes that the task starts with the newest files, so that it needs no restart or signal for earlier changes. */
   starting(): void {
     this.#starts++;
+  }
+
+  /** Returns the status without letting many requests block the agent. */
+  statusInTurn(task: string): Promise<TemplateStatus[]> {
+    return this.#options.share.inTurn(() => this.status(task));
   }
 
   status(task: string): TemplateStatus[] {
@@ -188,7 +185,7 @@ export class TaskTemplates {
     const render = async (): Promise<TemplateStatus[]> => {
       this.#waitingRequest = undefined;
       await this.#renderOnRequest();
-      return this.status(task);
+      return this.statusInTurn(task);
     };
     this.#waitingRequest = this.#lastRequest.then(render, render);
     this.#lastRequest = this.#waitingRequest;
@@ -218,6 +215,8 @@ export class TaskTemplates {
   stop(): void {
     this.#hasEnded = true;
     this.#watches.stop();
+    this.#deliveries.stop();
+    this.#options.share.close();
     this.#onIdle?.();
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
@@ -232,10 +231,14 @@ export class TaskTemplates {
     return new Map([...this.#items.keys()].flatMap((id) => [...(this.#environments.get(id) ?? [])]));
   }
 
+  #inTurn(run: () => void): Promise<void> {
+    return this.#options.share.inTurn(() => (this.#hasEnded ? undefined : run()));
+  }
+
   #after(delayMs: number, run: () => void): TimerHandle {
     const timer = this.#options.timers.after(delayMs, () => {
       this.#timers.delete(timer);
-      if (!this.#hasEnded) run();
+      void this.#inTurn(run);
     });
     this.#timers.add(timer);
     return timer;
@@ -302,10 +305,15 @@ export class TaskTemplates {
     const due = this.#set.due(this.#options.clock.monotonicMs());
     if (due.length === 0) return this.#sleep();
     this.#isRendering = true;
-    void this.#renderAll(due).then((passes) => {
+    void this.#update(due);
+  }
+
+  async #update(ids: readonly string[]): Promise<void> {
+    const written = new Map<string, Result<Pass>>();
+    for (const [id, pass] of await this.#renderAll(ids))
+      await this.#inTurn(() => written.set(id, this.#write(id, pass)));
+    await this.#inTurn(() => {
       this.#isRendering = false;
-      if (this.#hasEnded) return;
-      const written = new Map(Array.from(passes, ([id, pass]) => [id, this.#write(id, pass)]));
       const hadStarted = this.#hasStarted;
       this.#carryOut(this.#set.settle(written));
       if (hadStarted) this.#tellAvailable();
@@ -321,26 +329,13 @@ export class TaskTemplates {
     const passes = new Map<string, Result<Pass>>();
     for (const id of ids) {
       const keepsFile = this.#keepsFiles && !this.#set.isReady;
-      const pass = this.#withinBudget(
-        id,
-        await this.#renderings.render(this.#items.get(id) as Item, answers, keepsFile),
-      );
+      const item = this.#items.get(id) as Item;
+      const rendered = await this.#renderings.render(item, answers, keepsFile);
+      const pass = rendered.ok ? this.#sizes.admit(item, rendered.value) : rendered;
       passes.set(id, pass);
       if (!pass.ok || this.#hasEnded) break;
     }
     return passes;
-  }
-
-  #withinBudget(id: string, pass: Result<Pass>): Result<Pass> {
-    if (!pass.ok || pass.value.output === undefined) return pass;
-    this.#lengths.set(id, pass.value.output.length);
-    let [total, ofEnv] = [0, 0];
-    for (const [each, length] of this.#lengths) {
-      total += length;
-      if (this.#items.get(each)?.block.envvars) ofEnv += length;
-    }
-    if (ofEnv > ENV_BYTES_MAX) return err("too_large", ENV_TOO_LARGE);
-    return total <= TASK_BYTES_MAX ? pass : err("too_large", TOO_LARGE);
   }
 
   #sleep(): void {
@@ -395,11 +390,11 @@ export class TaskTemplates {
       case "ready":
         return observer.ready(this.added);
       case "restart":
-        return this.#unlessStarted(effect.splayMs, () => observer.restart(this.added));
+        return this.#unlessStarted("restart", effect.splayMs, () => observer.restart(this.added));
       case "signal":
-        return this.#unlessStarted(effect.splayMs, () => observer.signal(effect.signal));
+        return this.#unlessStarted(`signal ${effect.signal}`, effect.splayMs, () => observer.signal(effect.signal));
       case "script":
-        return this.#withSplay(effect.splayMs, () => observer.runScript(effect.script));
+        return this.#deliveries.add(`script ${effect.id}`, effect.splayMs, () => observer.runScript(effect.script));
     }
   }
 
@@ -414,20 +409,9 @@ export class TaskTemplates {
   }
 
   /** Calls `act` after the splay, unless the task has started in the meantime and so already has the newest files. */
-  #unlessStarted(splayMs: number, act: () => void | Promise<void>): void {
+  #unlessStarted(key: string, splayMs: number, act: () => void | Promise<void>): void {
     const starts = this.#starts;
-    this.#withSplay(splayMs, () => (starts === this.#starts ? act() : undefined));
-  }
-
-  #withSplay(splayMs: number, act: () => void | Promise<void>): void {
-    this.#undelivered++;
-    const deliver = async (): Promise<void> => {
-      await act();
-      this.#undelivered--;
-      this.#tellDelivered();
-    };
-    if (splayMs <= 0) void deliver();
-    else this.#after(Math.floor(this.#options.random.fraction() * splayMs), () => void deliver());
+    this.#deliveries.add(key, splayMs, () => (starts === this.#starts ? act() : undefined));
   }
 
   /**
@@ -436,7 +420,7 @@ export class TaskTemplates {
    */
   #tellDelivered(): void {
     if (this.#unwritten.size > 0) return;
-    if (this.#set.isReady && this.#undelivered === 0 && !this.#isRendering && !this.#hasEnded)
+    if (this.#set.isReady && this.#deliveries.isIdle && !this.#isRendering && !this.#hasEnded)
       this.#options.observer.delivered?.(this.#renderings.history.marks);
   }
 
@@ -486,6 +470,7 @@ export class TaskTemplates {
   }
 
   #fail(message: string): void {
+    if (this.#hasEnded) return;
     this.stop();
     this.#options.observer.failed(this.#clean(message));
   }

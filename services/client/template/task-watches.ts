@@ -1,6 +1,7 @@
 import { type Clock, type Failure, failure } from "#core/base";
 import type { TemplateSource } from "#core/model";
 import { type Answer, type Dependency, encodeAnswer } from "#core/template";
+import type { TaskShare } from "./budget.ts";
 import type { FileWatches } from "./file-watches.ts";
 import { digestOf } from "./history.ts";
 
@@ -52,6 +53,12 @@ interface WatchesObserver {
   failed(reason: string): void;
 }
 
+interface WatchesOptions {
+  readonly sources: DependencySources;
+  readonly clock: Clock;
+  readonly share: TaskShare;
+}
+
 interface Entry {
   readonly watch: SourceWatch;
   last?: { readonly hash: string; readonly count: number; readonly timeMs: number };
@@ -70,7 +77,10 @@ const OVERDUE = failure("unavailable", "the request to read the value again has 
 const WATCHES_MAX = 256;
 const CONSUL_WATCHES_MAX = 1024;
 const VAULT_WATCHES_MAX = 10_000;
-const NAME_LENGTH_MAX = 2048;
+/** An estimate of the memory that a watch needs without its value. */
+const WATCH_BYTES = 4096;
+/** Each secret in a value counts this much more than its length, because every message is searched for it. */
+const SECRET_BYTES = 256;
 /** The maximum total size of the values that the templates of a task read. The agent keeps all of them in memory. */
 const VALUES_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -114,6 +124,7 @@ export function originOf({ kind }: Dependency): Origin {
 export class TaskWatches {
   readonly #sources: DependencySources;
   readonly #files: FileWatches;
+  readonly #share: TaskShare;
   readonly #clock: Clock;
   readonly #observer: WatchesObserver;
   readonly #entries = new Map<string, Entry>();
@@ -121,9 +132,10 @@ export class TaskWatches {
   readonly #unanswered = new Set<Entry>();
   #length = 0;
 
-  constructor(sources: DependencySources, files: FileWatches, clock: Clock, observer: WatchesObserver) {
+  constructor({ sources, clock, share }: WatchesOptions, files: FileWatches, observer: WatchesObserver) {
     this.#sources = sources;
     this.#files = files;
+    this.#share = share;
     this.#clock = clock;
     this.#observer = observer;
   }
@@ -137,8 +149,6 @@ export class TaskWatches {
     const { countMax, what } = limits[origin];
     if (++this.#counts[origin] > countMax)
       return this.#observer.failed(`the templates of a task may use at most ${countMax} ${what}`);
-    if (dependency.name.length > NAME_LENGTH_MAX)
-      return this.#observer.failed(`a template asks for a path of more than ${NAME_LENGTH_MAX} characters`);
     const onAnswer: OnAnswer = (answer, details = {}) => this.#receive(dependency, answer, details);
     const watch =
       dependency.kind === "file"
@@ -147,6 +157,7 @@ export class TaskWatches {
     const entry = { watch, length: 0, refreshes: 0, isOverdue: false };
     this.#entries.set(dependency.name, entry);
     this.#unanswered.add(entry);
+    this.#share.add(WATCH_BYTES);
   }
 
   remove(dependency: Dependency): void {
@@ -157,6 +168,7 @@ export class TaskWatches {
     this.#unanswered.delete(entry);
     this.#counts[originOf(dependency)]--;
     this.#length -= entry.length;
+    this.#share.add(-WATCH_BYTES - entry.length);
   }
 
   async refresh(): Promise<void> {
@@ -186,13 +198,17 @@ export class TaskWatches {
     const entry = this.#entries.get(dependency.name);
     if (entry === undefined) return;
     const digest = digestOf(encodeAnswer(answer));
-    const length = Math.max(digest.length, responseLength);
-    this.#length += length - entry.length;
+    const secretCount = answer.kind === "value" ? (answer.secrets?.length ?? 0) : 0;
+    const length = Math.max(digest.length, responseLength) + secretCount * SECRET_BYTES;
+    const growth = length - entry.length;
+    this.#length += growth;
     entry.length = length;
     if (this.#length > VALUES_BYTES_MAX)
       return this.#observer.failed(
         `the values that the templates of the task read are together longer than ${VALUES_BYTES_MAX} bytes`,
       );
+    this.#share.add(growth);
+    if (this.#share.eviction) return;
     if (version !== undefined) entry.version = version;
     if (digest.hash === entry.last?.hash) return;
     this.#unanswered.delete(entry);

@@ -43,6 +43,7 @@ export function watchVariable(
 ): Watch {
   if (!isVariablePath(path)) return answerOnce(() => listener(undefined));
   return queries.watch(
+    task.allocation.namespace,
     `/v1/var/${encodeURIComponent(path)}?${queryOf(task)}`,
     (row) => listener(row === null ? undefined : variableOf(row as VariableRow)),
     denied,
@@ -56,6 +57,7 @@ export function watchVariables(
 ): Watch {
   if (prefix !== "" && !isVariablePath(prefix)) return answerOnce(() => listener([]));
   return queries.watch(
+    task.allocation.namespace,
     `/v1/vars?prefix=${encodeURIComponent(prefix)}&${queryOf(task)}`,
     (rows) => listener((rows as VariableRow[]).map(variableOf)),
     denied,

@@ -2,14 +2,14 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Prng, type Timers } from "#core/base";
+import { Prng, type Timers, Turns } from "#core/base";
 import { validateJob } from "#core/jobspec";
 import { Job, Node } from "#core/model";
 import { empty } from "#core/schema";
 import { deniedByDefault } from "#core/template";
 import { jsonReader } from "#core/wire";
 import { allocPlaces, makeAllocDirectory, makeTaskDirectory, taskPlaces, taskScope } from "#client/task";
-import { TaskTemplates, type Renderer } from "#client/template";
+import { NodeBudget, TaskTemplates, type Renderer } from "#client/template";
 import { allocationOf } from "#test/clients";
 import { conformanceFolder } from "#test/support";
 
@@ -107,7 +107,7 @@ async function playJob(job: Job, directory: string, renderer: Renderer): Promise
     directories: { alloc: alloc.shared, task: places.local, secrets: places.secrets },
   });
   const outcome = await new Promise<Outcome | ReadonlyMap<string, string>>((resolve) => {
-    const prepared = TaskTemplates.prepare({
+    const preparing = TaskTemplates.prepare({
       templates: task.templates ?? [],
       taskDirectory: places.root,
       sharedDirectory: alloc.shared,
@@ -115,6 +115,7 @@ async function playJob(job: Job, directory: string, renderer: Renderer): Promise
       addresses: [{ name: "lo", cidr: "127.0.0.1/8", flags: ["up", "loopback"] }],
       denied: deniedByDefault,
       renderer,
+      share: new NodeBudget(new Turns(setImmediate), Infinity).shareFor("default"),
       // There was no Consul, Vault or server when the cases were recorded, so no value ever arrives.
       sources: { watch: () => ({ stop: () => undefined }) },
       clock: { nowMs: Date.now, monotonicMs: () => performance.now() },
@@ -130,8 +131,10 @@ async function playJob(job: Job, directory: string, renderer: Renderer): Promise
         warn: () => undefined,
       },
     });
-    if (prepared.ok) prepared.value.start();
-    else resolve({ kind: "hook failed", message: prepared.failure.message });
+    void preparing.then((prepared) => {
+      if (prepared.ok) prepared.value.start();
+      else resolve({ kind: "hook failed", message: prepared.failure.message });
+    });
   });
   if ("kind" in outcome) return outcome;
   const env = { ...scope.env, ...Object.fromEntries(outcome) };

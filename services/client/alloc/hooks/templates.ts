@@ -89,7 +89,7 @@ class TemplateSession {
   }
 
   get active(): TaskTemplates | undefined {
-    return this.#phase === "stopped" ? undefined : this.#templates;
+    return this.#templates;
   }
 
   /** Resolves when all templates have been written for the first time. */
@@ -113,6 +113,8 @@ class TemplateSession {
     this.#phase = "stopped";
     this.#context.signal.removeEventListener("abort", this.stop);
     this.#templates?.stop();
+    // The session lives until its allocation is collected, and must not keep values and outputs that long.
+    this.#templates = undefined;
     this.#changes.starting();
     this.#answer?.(ABORTED);
   };
@@ -139,7 +141,7 @@ class TemplateSession {
   }
 
   #start(prepared: Result<TaskTemplates>): void {
-    if (this.#phase === "stopped") return;
+    if (this.#phase === "stopped") return prepared.ok ? prepared.value.stop() : undefined;
     if (!prepared.ok) return this.#fail(events.hookFailed(prepared.failure.message), true);
     this.#templates = prepared.value;
     this.#templates.start();
