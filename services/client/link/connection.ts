@@ -41,6 +41,19 @@ export class Connections {
     return open(this.#control, method);
   }
 
+  /** Resolves to true when the server has completed the handshake, or to false when these connections are closed. */
+  async connected(): Promise<boolean> {
+    const channel = (this.#control ??= connect(this.address, this.#tls)).getChannel();
+    const { READY, SHUTDOWN } = grpc().connectivityState;
+    // The library's `waitForReady` is not used, because it asks a channel to connect even after it was closed.
+    channel.getConnectivityState(true);
+    for (;;) {
+      const state = channel.getConnectivityState(false);
+      if (state === READY || state === SHUTDOWN) return state === READY;
+      await new Promise((resolve) => channel.watchConnectivityState(state, Infinity, resolve));
+    }
+  }
+
   data(method: Method, headers: Headers = {}): ByteStream {
     this.#data ??= connect(this.address, this.#tls);
     return open(this.#data, method, headers);
@@ -51,6 +64,9 @@ export class Connections {
     this.#data?.close();
   }
 }
+
+/** Simulated connections have no handshake, so they lack `connected`. */
+export type ServerConnections = Omit<Connections, "connected"> & Partial<Pick<Connections, "connected">>;
 
 type Grpc = typeof import("@grpc/grpc-js");
 const load = createRequire(import.meta.url);

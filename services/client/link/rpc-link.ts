@@ -27,9 +27,10 @@ import {
   SHARE_HEADER,
 } from "#core/rpc";
 import { answerCall, type NodeRequests } from "./calls.ts";
-import { Connections, type LinkTls } from "./connection.ts";
+import { Connections, type LinkTls, type ServerConnections } from "./connection.ts";
 import type { AllocationBatch, AllocationUpdate, Heartbeat, Lease, NodeCredentials, ServerLink } from "./contract.ts";
 import { callForDisk } from "./disk-call.ts";
+import { findFasterServer } from "./faster-server.ts";
 import { Servers } from "./servers.ts";
 import { ServerStream } from "./server-stream.ts";
 import { TunnelSocket } from "./tunnel.ts";
@@ -46,8 +47,6 @@ const REFUSALS_AT_ONCE_MAX = 64;
 const BUSY = err("too_many", "this node is answering too many requests", {
   hint: "close some of the logs and files that you follow on it",
 });
-
-type ServerConnections = Pick<Connections, "address" | "control" | "data" | "close">;
 
 export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
@@ -203,8 +202,22 @@ export class RpcLink implements ServerLink {
   #current(): ServerStream | undefined {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
+    const { timers, tls, connect = (to: string) => new Connections(to, tls) } = this.#options;
+    const [chosen, others] = [connect(address), this.#servers.all.slice(1)];
+    findFasterServer({ chosen, others, connect, timers, found: (faster) => this.#move(chosen, faster) });
+    return this.#open(chosen);
+  }
+
+  #move(from: ServerConnections, to: ServerConnections): void {
+    if (this.#connections !== from) return to.close();
+    this.#stream?.close(`it had not accepted the connection when ${to.address} did`);
+    if (this.#servers.prefer(to.address)) this.#open(to);
+    else to.close();
+  }
+
+  #open(connections: ServerConnections): ServerStream {
+    const { address } = connections;
     const { region, timers } = this.#options;
-    const connections = this.#options.connect?.(address) ?? new Connections(address, this.#options.tls);
     const hooks = {
       told: (down: NodeDown) => this.#told(down),
       ended: (reason: Failure) => this.#lost(connections, reason),
