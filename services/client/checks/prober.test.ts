@@ -108,6 +108,13 @@ test("a tcp check passes if a connection can be opened", async () => {
   expect((await ask(probe)).output).toBe(`dial tcp 127.0.0.1:${port}: connect: connection refused`);
 });
 
+test.each([80_800, -1])("a check on the impossible port %i fails with its reason", async (port) => {
+  for (const probe of [http, { kind: "tcp" } as const]) {
+    const answer = await ask({ ...probe, address: "127.0.0.1", port });
+    expect(answer).toMatchObject({ isPassing: false, output: expect.stringContaining("65536") });
+  }
+});
+
 test("at most 64 services are checked at the same time, and the others get their turn", async () => {
   let [open, most] = [0, 0];
   const port = await listen(
