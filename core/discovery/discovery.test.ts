@@ -57,6 +57,13 @@ describe("an offered service", () => {
     ]);
   });
 
+  test("cannot have a port above 65535", () => {
+    const withPort = (portLabel: string) => offered({ services: [native({ portLabel })] }, everything);
+    expect(withPort("65535")).toMatchObject([{ port: 65_535 }]);
+    for (const label of ["65536", "808080"])
+      expect(() => withPort(label)).toThrow(`port ${label} cannot be greater than 65535`);
+  });
+
   test("has its canary tags, if any, while the allocation is a canary", () => {
     const services = [native({ tags: ["live"], canaryTags: ["trial"] }), native({ tags: ["live"] })];
     const canary = { deploymentStatus: empty(AllocDeploymentStatus, { canary: true }) };

@@ -1,13 +1,14 @@
-import { ownMember } from "#core/base";
+import { failure, FailureError, ownMember } from "#core/base";
 import { proxyPortOf } from "#core/connect";
-import type {
-  AllocatedPortMapping,
-  Allocation,
-  AllocNetworkStatus,
-  NetworkResource,
-  OfferedService,
-  Service,
-  TaskGroup,
+import {
+  type AllocatedPortMapping,
+  type Allocation,
+  type AllocNetworkStatus,
+  type NetworkResource,
+  type OfferedService,
+  PORT_MAX,
+  type Service,
+  type TaskGroup,
 } from "#core/model";
 import { meshEndpointOf } from "./mesh-endpoint.ts";
 import { isProxyUseless, type Serving } from "./serving.ts";
@@ -112,10 +113,13 @@ export interface Place {
   readonly port: number;
 }
 
-/** Finds the address and port for the label of a port, or for a number. `mode` is the setting `address_mode`. */
+/**
+ * Finds the address and port for the label of a port, or for a number. `mode` is the setting `address_mode`. Throws for
+ * a number that is too large, because a service would count as healthy if its check were just left out.
+ */
 export function placeOf(label: string, mode: string, owner: ServiceOwner, from: OfferedFrom): Place | undefined {
   const mapping = portsOf(from.allocation, owner).find((candidate) => candidate.label === label);
-  const number = /^\d{0,5}$/.test(label) ? Number(label) : undefined;
+  const number = /^\d*$/.test(label) ? Number(label) : undefined;
   const inner = innerAddress(mode, owner, from);
   if (inner === undefined) return placeAt(mapping?.hostIp || from.nodeAddress, mapping?.value ?? number);
   const mapped = mapping && (mapping.to > 0 ? mapping.to : mapping.value);
@@ -123,7 +127,9 @@ export function placeOf(label: string, mode: string, owner: ServiceOwner, from: 
 }
 
 function placeAt(address: string, port: number | undefined): Place | undefined {
-  return port === undefined ? undefined : { address, port };
+  if (port === undefined) return undefined;
+  if (port > PORT_MAX) throw new FailureError(failure("invalid", `port ${port} cannot be greater than ${PORT_MAX}`));
+  return { address, port };
 }
 
 /**

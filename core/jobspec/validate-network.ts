@@ -1,7 +1,12 @@
-import { hostAccessModes, type NetworkResource, type Port, type TaskGroup, type VolumeRequest } from "#core/model";
+import {
+  hostAccessModes,
+  type NetworkResource,
+  type Port,
+  PORT_MAX,
+  type TaskGroup,
+  type VolumeRequest,
+} from "#core/model";
 import { failed, type Problems, quoted, when } from "./problems.ts";
-
-const PORT_MAX = 65_535;
 
 /** Checks the networks of a group. Labels and static ports must be unique across all of them. */
 export function networkProblems(group: TaskGroup): Problems {

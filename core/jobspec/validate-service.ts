@@ -1,6 +1,7 @@
 import {
   isServiceName,
   onUpdateModes,
+  PORT_MAX,
   type Service,
   type ServiceCheck,
   SERVICES_PER_GROUP_MAX,
@@ -43,6 +44,7 @@ export function groupServiceProblems(group: TaskGroup): Problems {
     ...nativeGroupFaults(group),
     ...consulCountFaults(group),
     ...consulCheckPortFaults(group),
+    ...portNumberFaults(group),
   ];
   return [...failed("Task group service", [...problems, ...together]), ...scriptCheckProblems(group)];
 }
@@ -89,7 +91,20 @@ function consulCountFaults(group: TaskGroup): Problems {
 function consulCheckPortFaults(group: TaskGroup): Problems {
   const services = (group.services ?? []).filter(({ provider }) => provider === "consul");
   if (services.length === 0) return [];
-  return checkPortFaults(services, new Set([...portLabels(group), ...taskPortsOf(group).map(({ label }) => label)]));
+  return checkPortFaults(services, allPortLabels(group));
+}
+
+function portNumberFaults(group: TaskGroup): Problems {
+  const labels = allPortLabels(group);
+  return allServices(group).flatMap(({ name, portLabel, checks }) =>
+    [...new Set([portLabel, ...(checks ?? []).map((check) => check.portLabel)])]
+      .filter((label) => /^\d+$/.test(label) && Number(label) > PORT_MAX && !labels.has(label))
+      .map((label) => `port ${label} of service ${quoted(name)} cannot be greater than ${PORT_MAX}`),
+  );
+}
+
+function allPortLabels(group: TaskGroup): ReadonlySet<string> {
+  return new Set([...portLabels(group), ...taskPortsOf(group).map(({ label }) => label)]);
 }
 
 function checkPortFaults(services: readonly Service[], labels: ReadonlySet<string>): Problems {

@@ -10,6 +10,7 @@ export {
   type DNSConfigDraft,
   type NetworkResourceDraft,
   type PortDraft,
+  PORT_MAX,
 } from "./network.ts";
 export {
   NUMA,

@@ -54,3 +54,5 @@ export const NetworkResource: Struct<NetworkResource, NetworkResourceDraft> = st
   "NetworkResource",
   networkResourceFields,
 );
+
+export const PORT_MAX = 65_535;
