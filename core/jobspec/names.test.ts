@@ -24,6 +24,15 @@ test("a name that could leave its folder or contains control characters is refus
   );
 });
 
+test("the name of a task is measured in bytes, because it becomes the name of files", () => {
+  const faults = (name: string): string[] =>
+    nameFaults(sampleJob({ taskGroups: [sampleGroup({ name, tasks: [sampleTask({ name })] })] })).map(
+      ({ text }) => text,
+    );
+  expect(["é".repeat(100), "e".repeat(200)].flatMap(faults)).toEqual([]);
+  expect(faults("é".repeat(190))).toEqual([expect.stringContaining("380 bytes in UTF-8, but at most 200 are allowed")]);
+});
+
 test("an unknown kind of scaling or checksum is refused, even if every JavaScript object inherits its name", () => {
   const text = (inner: string): string =>
     `job "a" {\n  group "a" {\n    task "a" {\n      driver = "raw_exec"\n${inner}\n    }\n  }\n}\n`;

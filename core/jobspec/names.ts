@@ -1,3 +1,4 @@
+import { utf8Encode } from "#core/base";
 import type { Job, JobDraft } from "#core/model";
 import type { JobPart } from "./written.ts";
 
@@ -14,6 +15,8 @@ export interface NameFault {
 const ID_LENGTH_MAX = 1000;
 /** The maximum length of a group or task name. Evaluations store group names, and task names become folder names. */
 const NAME_LENGTH_MAX = 200;
+/** File names have at most 255 bytes, and those of logs add a suffix to the name of the task. */
+const TASK_NAME_BYTES_MAX = 200;
 /** Error messages show at most this many characters of a name. */
 const SHOWN_LENGTH_MAX = 300;
 
@@ -24,7 +27,7 @@ const SHOWN_LENGTH_MAX = 300;
 export function nameFaults(job: Job | JobDraft): NameFault[] {
   const faults: NameFault[] = [];
   const check = (field: string, name: string | null, part: NameFault["part"], mayHaveSlashes = false): void => {
-    const text = faultOf(name ?? "", mayHaveSlashes);
+    const text = faultOf(name ?? "", mayHaveSlashes) ?? fileNameFault(part.task ?? "");
     if (text === undefined) return;
     const isKnown = (name ?? "").includes("\0") || (part.task !== undefined && /[/\\]/.test(name ?? ""));
     faults.push({
@@ -54,4 +57,10 @@ function faultOf(name: string, mayHaveSlashes: boolean): string | undefined {
   if (!mayHaveSlashes && /[/\\]/.test(name)) return "it contains a slash";
   if (name.split("/").some((piece) => piece === "." || piece === "..")) return `"." and ".." mean folders`;
   return undefined;
+}
+
+function fileNameFault(task: string): string | undefined {
+  const bytes = utf8Encode(task).length;
+  if (bytes <= TASK_NAME_BYTES_MAX) return undefined;
+  return `it has ${bytes} bytes in UTF-8, but at most ${TASK_NAME_BYTES_MAX} are allowed, because files are named after the task`;
 }
