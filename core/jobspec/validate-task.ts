@@ -41,6 +41,7 @@ function taskFaults(task: Task, group: TaskGroup, index: number, job: Job): Prob
       [task.killTimeoutNs < 0, "KillTimeout must be a positive value"],
       [task.shutdownDelayNs < 0, "ShutdownDelay must be a positive value"],
     ),
+    ...envFaults(task),
     ...killTimeoutFaults(task, group, job),
     ...(task.resources === null ? ["Missing task resources"] : grouped(resourceFaults(task.resources))),
     ...(task.logConfig === null ? ["Missing Log Config"] : grouped(logFaults(task.logConfig, group))),
@@ -82,6 +83,12 @@ function nameFaults(name: string): Problems {
     [/[/\\]/.test(name), "Task name cannot include slashes"],
     [name.includes("\0"), "Task name cannot include null characters"],
   );
+}
+
+function envFaults({ env }: Task): Problems {
+  return Object.entries(env ?? {})
+    .filter(([name, value]) => name.includes("\0") || value.includes("\0"))
+    .map(([name]) => `Environment variable ${quoted(name)} cannot include null characters`);
 }
 
 function killTimeoutFaults(task: Task, group: TaskGroup, job: Job): Problems {
