@@ -29,6 +29,8 @@ export function resolveTarget(node: Node, target: string): string | undefined {
 const STEPS = 1_000_000;
 const STEPS_PER_NODE = 100;
 
+type VersionKind = "version" | "semver";
+
 /**
  * Searches strings for patterns and words, for the constraints of one evaluation. The author of a job can choose both
  * sides of a constraint, and repeat it for many groups, so all searches share a budget. Once the budget is used up,
@@ -37,10 +39,18 @@ const STEPS_PER_NODE = 100;
 export class TextSearch {
   readonly #compiled = new Map<string, Regex | undefined>();
   readonly #lists = new Map<string, ReadonlySet<string>>();
+  /** The answers about versions, by operator, range and version. Most nodes and groups ask the same questions. */
+  readonly #versions: Record<VersionKind, Map<string, Map<string, boolean>>> = {
+    version: new Map(),
+    semver: new Map(),
+  };
   #stepsLeft: number;
+  /** Versions have their own budget, so that a costly affinity cannot fail the constraints that servers add to jobs. */
+  #versionStepsLeft: number;
 
   constructor(nodes: number) {
     this.#stepsLeft = STEPS + nodes * STEPS_PER_NODE;
+    this.#versionStepsLeft = this.#stepsLeft;
   }
 
   hasPattern(text: string, pattern: string): boolean {
@@ -61,6 +71,19 @@ export class TextSearch {
     return how === "some" ? found.length > 0 : new Set(found).size === asked.size;
   }
 
+  /** Whether a version is in a range such as `>= 1.2, < 2`. */
+  hasVersion(version: string, range: string, kind: VersionKind): boolean {
+    const answers = this.#versions[kind].get(range) ?? new Map<string, boolean>();
+    const known = answers.get(version);
+    if (known !== undefined) return known;
+    const steps = version.length + range.length;
+    if (steps > this.#versionStepsLeft) return false;
+    this.#versionStepsLeft -= steps;
+    const answer = matchesVersion(kind, version, range);
+    this.#versions[kind].set(range, answers.set(version, answer));
+    return answer;
+  }
+
   #compile(pattern: string): Regex | undefined {
     if (this.#compiled.has(pattern) || this.#stepsLeft <= 0) return this.#compiled.get(pattern);
     const compiled = compileRegex(pattern);
@@ -71,7 +94,7 @@ export class TextSearch {
   }
 }
 
-export type Search = Pick<TextSearch, "hasPattern" | "hasWords">;
+export type Search = Pick<TextSearch, "hasPattern" | "hasWords" | "hasVersion">;
 
 /**
  * Whether a node meets a constraint. `distinct_hosts` and `distinct_property` are handled elsewhere, because they
@@ -111,9 +134,8 @@ function compares(operand: string, left: string, right: string, search: Search):
     case ">=":
       return order(left, right) >= 0;
     case "version":
-      return matchesVersion("version", left, right);
     case "semver":
-      return matchesVersion("semver", left, right);
+      return search.hasVersion(left, right, operand);
     case "regexp":
       return search.hasPattern(left, right);
     case "set_contains":
@@ -126,7 +148,7 @@ function compares(operand: string, left: string, right: string, search: Search):
   }
 }
 
-function matchesVersion(kind: "version" | "semver", value: string, text: string): boolean {
+function matchesVersion(kind: VersionKind, value: string, text: string): boolean {
   const version = kind === "version" ? parseVersion(value) : parseSemver(value);
   const constraint = parseVersionConstraint(kind, text);
   return version !== undefined && constraint !== undefined && satisfies(version, constraint);

@@ -9,7 +9,7 @@ import { evictablePriority, mayEvict } from "./victims.ts";
 import { VolumeNeeds } from "./volumes.ts";
 
 /** Searching may take long, and a needless attempt does no harm, so every search is assumed to succeed. */
-const hopeful: Search = { hasPattern: () => true, hasWords: () => true };
+const hopeful: Search = { hasPattern: () => true, hasWords: () => true, hasVersion: () => true };
 
 /**
  * Whether a node could take another allocation of the group now, if necessary by evicting less important allocations or
