@@ -77,7 +77,8 @@ export const events = {
   restarting: (reason: string, delayNs: number) =>
     draft("Restarting", `Task restarting in ${formatDuration(delayNs)}`, {
       restartReason: reason,
-      startDelay: delayNs,
+      // This field cannot hold more than about 104 days. The message and the details have the real delay.
+      startDelay: Math.min(Math.max(0, delayNs), Number.MAX_SAFE_INTEGER),
       details: { restart_reason: reason, start_delay: String(delayNs) },
     }),
   notRestarting: (reason: string) =>
