@@ -51,9 +51,11 @@ function explained(failures: Decision["failures"]): Record<string, AllocMetric> 
 function withTotals(metric: AllocMetric): AllocMetric {
   if (metric.resourcesExhausted === null) return metric;
   const times = metric.coalescedFailures + 1;
+  // A job may ask for so much that the product could not be encoded.
+  const total = (amount: number): number => Math.min(Math.max(0, amount) * times, Number.MAX_SAFE_INTEGER);
   const totals = Object.entries(metric.resourcesExhausted).map(
     ([task, each]) =>
-      [task, { ...each, cpu: each.cpu * times, cores: each.cores * times, memoryMb: each.memoryMb * times }] as const,
+      [task, { ...each, cpu: total(each.cpu), cores: total(each.cores), memoryMb: total(each.memoryMb) }] as const,
   );
   return { ...metric, resourcesExhausted: Object.fromEntries(totals) };
 }

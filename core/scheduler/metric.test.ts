@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { AllocMetric, Evaluation } from "#core/model";
+import { AllocMetric, Evaluation, Resources } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeBinary } from "#core/wire";
 import { sampleJob } from "#test/models";
@@ -29,4 +29,13 @@ test("the evaluation of a job with thousands of groups that find no room fits in
   expect(Object.keys(blocked?.failedTgAllocs ?? {})).toHaveLength(3000);
   expect(blocked?.failedTgAllocs?.["group-0"]).toEqual(metric);
   expect(blocked?.failedTgAllocs?.["group-2999"]).toMatchObject({ nodesEvaluated: 1, constraintFiltered: null });
+});
+
+test("an evaluation can be written, however many resources are missing in total", () => {
+  const most = Number.MAX_SAFE_INTEGER;
+  const main = empty(Resources, { cpu: -most, cores: most, memoryMb: most });
+  const failures = new Map([["web", empty(AllocMetric, { coalescedFailures: 2, resourcesExhausted: { main } })]]);
+  const decision = { failures, classEligibility: new Map(), escapesClass: false } as unknown as Decision;
+  const blocked = blockedEvaluation(empty(Evaluation), decision, { id: "b", snapshotIndex: 1, nowMs: 1 });
+  expect(() => encodeBinary(Evaluation, blocked as Evaluation)).not.toThrow();
 });
