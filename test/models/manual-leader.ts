@@ -1,4 +1,4 @@
-import { err, type Logger, ok, Prng, type Result } from "#core/base";
+import { assert, err, type Logger, ok, Prng, type Result } from "#core/base";
 import { type Command, encodeCommand, type Outcome, StateMachine } from "#core/fsm";
 import type { Evaluation } from "#core/model";
 import type { Decision } from "#core/scheduler";
@@ -44,6 +44,8 @@ export class ManualLeader {
   /** Checks a plan while the state is still the one from which it was made. */
   onPlan: (decision: Decision) => void = (decision) => soundPlan(this.store, decision);
   onPropose: (command: Command) => void = () => {};
+  /** Receives the errors that workers log. By default they fail the test, because workers catch what `onPlan` throws. */
+  onWorkerError: (text: string) => void = (text) => assert(false, text);
   readonly #machine = new StateMachine(new Store());
   readonly #applier: PlanApplier;
   readonly #workers: readonly Worker[];
@@ -61,7 +63,11 @@ export class ManualLeader {
     this.#applier = new PlanApplier({ ...common, logger, endUnderway: (id) => this.nodes.endUnderway(id) });
     const ports: WorkerPorts = {
       ...common,
-      logger,
+      logger: {
+        ...logger,
+        log: (level, message, fields) =>
+          level === "error" ? this.onWorkerError(`${message}: ${JSON.stringify(fields)}`) : logger.log(level, message),
+      },
       schedulingLock: new SchedulingLock(),
       nextTurn,
       inFlight: () => this.#applier.inFlight(),

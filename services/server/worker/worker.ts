@@ -1,4 +1,4 @@
-import { type Clock, type Logger, type Random, type Result, uuidFrom } from "#core/base";
+import { type Clock, failureOf, type Logger, type Random, type Result, uuidFrom } from "#core/base";
 import type { Evaluation } from "#core/model";
 import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
@@ -58,7 +58,7 @@ export class Worker {
   async #run(): Promise<void> {
     await this.#ports.nextTurn();
     for (let delivery = this.#next(); delivery !== undefined; delivery = this.#next()) {
-      const isDone = await this.#process(delivery);
+      const isDone = await this.#process(delivery).catch((error: unknown) => this.#threw(delivery.evaluation, error));
       if (isDone) this.#ports.ack(delivery);
       else this.#ports.nack(delivery);
     }
@@ -114,6 +114,13 @@ export class Worker {
     stepBegan?.(evaluation, "check");
     yield;
     return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
+  }
+
+  /** Exceptions are only logged, because one that a stored job causes would crash each new leader in turn. */
+  #threw({ id: evalId, namespace, jobId }: Evaluation, error: unknown): false {
+    const fields = { evalId, namespace, jobId, reason: failureOf(error).message, stack: (error as Error).stack };
+    this.#ports.logger.log("error", "an evaluation failed because of a bug", fields);
+    return false;
   }
 
   #failed(evaluation: Evaluation, reason: string): false {
