@@ -28,6 +28,7 @@ def feed(pause):
 
 let directory: string;
 let link: SupervisorLink;
+let logger: MemoryLogger;
 let shells: ProcessIdentity[];
 let notices: string[];
 let exits: Map<string, RunExit>;
@@ -36,6 +37,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "drover-test-"));
   mkdirSync(join(directory, "logs"));
   [shells, notices, exits] = [[], [], new Map<string, RunExit>()];
+  logger = new MemoryLogger();
   link = newLink();
 });
 
@@ -45,8 +47,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, maxRetries: 3 });
 });
 
-const newLink = () =>
-  new SupervisorLink({ directory: join(directory, "supervisor"), timers: realTimers, logger: new MemoryLogger() });
+const newLink = () => new SupervisorLink({ directory: join(directory, "supervisor"), timers: realTimers, logger });
 const exitOf = (runId: string) => eventually(`the exit of ${runId}`, () => exits.get(runId));
 const locked = () => eventually("the pipe is locked", () => existsSync(join(directory, "locked")));
 
@@ -111,7 +112,12 @@ test("a task is not blamed for a log disk that hangs", async ({ skip }) => {
     await start("relay", 'lock(1)\nwhile not os.path.exists("frozen"): time.sleep(0.01)\nfeed(1)');
     await locked();
     run("fsfreeze -f logs; touch frozen");
+    const statusOf = (pid: unknown): string => readFileSync(`/proc/${Number(pid)}/status`, "utf8");
+    const supervisor = /^PPid:\s+(\d+)/m.exec(statusOf(shells[0]?.pid))?.[1];
+    await eventually("the supervisor waits for the disk", () => statusOf(supervisor).includes("disk sleep"));
     await sleep(1000);
+    // The supervisor hangs while it opens a file, so no pipe is known, and an interruption would only be logged.
+    expect(logger.lines.filter((line) => line.includes("interrupted"))).toEqual([]);
     expect(notices).toEqual([]);
   } finally {
     run("fsfreeze -u logs || true; umount -l logs");
