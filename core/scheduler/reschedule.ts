@@ -45,7 +45,7 @@ export function findBroken(
     if (!next) continue;
     const followUp = followUpAt(store, slot);
     // Never wait longer than the full delay. A clock that was ahead may have recorded a failure time in the future.
-    const dueMs = followUp?.waitUntilMs ?? Math.min(next.dueMs, nowMs + next.delayNs / 1e6);
+    const dueMs = followUp?.waitUntilMs ?? Math.ceil(Math.min(next.dueMs, nowMs + next.delayNs / 1e6));
     if (followUp?.id === evalId || dueMs <= nowMs + SOON_MS) now.add(slot);
     else later.push({ slot, dueMs });
   }

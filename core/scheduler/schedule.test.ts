@@ -279,6 +279,13 @@ describe("failed allocations", () => {
       taskGroups: [sampleGroup({ count: 2, reschedulePolicy: empty(ReschedulePolicy, { unlimited: true, ...known }) })],
     });
 
+  test("wait for a whole number of milliseconds, because the log cannot store any other time", () => {
+    const book = region(3, [failing({ delayFunction: "constant", delayNs: 3_600_000_500_000 })]);
+    book.run();
+    book.report("failed", book.slots());
+    expect(book.decide().followUps.map(({ waitUntilMs }) => waitUntilMs % 1)).toEqual([0]);
+  });
+
   test("are replaced under their own names, whatever the order in which they failed", () => {
     const book = region(3, [failing({})]);
     book.run();
