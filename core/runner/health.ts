@@ -32,7 +32,8 @@ export type Health =
  * Judges the health of an allocation that belongs to a deployment. It is healthy once its main tasks and sidecars have
  * run for `min_healthy_time` without a restart, its prestart hooks have succeeded, and its checks have passed for the
  * same time. It is unhealthy if a task ends or the deadline passes before that. `ageMs` returns the time since an
- * instant; do not subtract two readings of the wall clock instead, because that clock may jump.
+ * instant; do not subtract two readings of the wall clock instead, because that clock may jump. The deadline is
+ * extended by `pausedMs`, the time in which no checks could run.
  */
 export function judgeHealth(
   tasks: Iterable<TaskMachine>,
@@ -40,6 +41,7 @@ export function judgeHealth(
   beganAtMs: number,
   ageMs: (instantMs: number) => number,
   checks = NO_CHECKS,
+  pausedMs = 0,
 ): Health {
   const judged = [...tasks].filter((task) => task.spec.stage !== "poststop");
   const lasting = judged.filter((task) => task.spec.stage === "main" || task.spec.sidecar);
@@ -55,7 +57,7 @@ export function judgeHealth(
   const isPassing = checks.trouble === undefined;
   const toHealthyMs = isUp && isPassing ? rules.minHealthyTimeNs / 1e6 - Math.min(upMs, checks.passingMs) : Infinity;
   if (toHealthyMs <= 0) return { kind: "healthy" };
-  const toDeadlineMs = rules.healthyDeadlineNs / 1e6 - ageMs(beganAtMs);
+  const toDeadlineMs = rules.healthyDeadlineNs / 1e6 + pausedMs - ageMs(beganAtMs);
   if (toDeadlineMs <= 0)
     return { kind: "unhealthy", event: events.unhealthy(lateMessage(rules, isUp ? checks : NO_CHECKS)) };
   return { kind: "undecided", afterMs: Math.min(toHealthyMs, toDeadlineMs) };

@@ -5,7 +5,7 @@
 export { AllocMachine } from "./alloc-machine.ts";
 export type { AllocEffect, AllocRules, AllocSnapshot } from "./alloc-machine.ts";
 export { type EventDraft, events, type Exit } from "./events.ts";
-export { type ChecksHealth, judgeHealth } from "./health.ts";
+export { type ChecksHealth, type Health, judgeHealth } from "./health.ts";
 export { type PauseState, pauseOverrides } from "./pause.ts";
 export { type TaskSpec, taskSpec } from "./spec.ts";
 export type { DescribedStatus } from "./status.ts";

@@ -362,6 +362,20 @@ test("checks get the time to prove an allocation healthy if its deadline has pas
 });
 
 test.each([
+  { pauseMs: 50_000, startMs: 55_000, healthy: true },
+  { pauseMs: 90_000, startMs: 95_000, healthy: true },
+  { pauseMs: 90_000, startMs: 145_000, healthy: false },
+])("healthy_deadline leaves out the time for which the agent was suspended: %o", async (each) => {
+  const time = new ManualTime();
+  const migrate = empty(MigrateStrategy, { healthCheck: "checks", minHealthyTimeNs: 20e9, healthyDeadlineNs: 60e9 });
+  const { runner, driver } = await runWithLateExit(time, jobWith("service", { migrate }), sleep(time, each.startMs));
+  vi.mocked(driver.exitTimeMs)?.mockReturnValue(undefined);
+  time.freeze(each.pauseMs);
+  await time.pass(62_000);
+  expect(runner.allocation.deploymentStatus?.healthy).toBe(each.healthy);
+});
+
+test.each([
   { exitTimesMs: [2, 1], status: "complete" },
   { exitTimesMs: [1, 2], status: "failed" },
 ])("the next agent handles the exits of a sidecar and a main task in their order: $status", async (each) => {

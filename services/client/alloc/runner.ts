@@ -7,7 +7,6 @@ import {
   type AllocSnapshot,
   type EventDraft,
   events,
-  judgeHealth,
   type PauseState,
   type TaskInput,
   type TaskMachine,
@@ -17,6 +16,7 @@ import type { Driver, TaskAddress } from "#client/driver/contract";
 import { allocPlaces } from "#client/task";
 import { Ages } from "./ages.ts";
 import type { AllocEnvironment, AllocObserver, AllocReport, GroupInJob } from "./contract.ts";
+import { HealthJudge } from "./health-judge.ts";
 import { openHooks } from "./hooks/abandoned.ts";
 import type { HookResult } from "./hooks/contract.ts";
 import type { HookRunner } from "./hooks/hook-runner.ts";
@@ -52,13 +52,12 @@ export class AllocRunner {
   #machine: AllocMachine;
   readonly #ages: Ages;
   readonly #services: AllocServices;
+  readonly #health: HealthJudge;
   readonly #hooks: HookRunner;
   readonly #tasks: ReadonlyMap<string, TaskRunner>;
   #cleanup: "due" | "running" | "over" = "due";
   #isInTransition = false;
   #isDetached = false;
-  /** The `healthy_deadline` begins again at a takeover, because no checks run while the agent is down. */
-  #resumedAtMs = 0;
 
   private constructor(
     allocation: Allocation,
@@ -88,6 +87,14 @@ export class AllocRunner {
     this.#group = groupOnNode(parts.group, parts.hooks, environment);
     this.#logger = environment.logger.child(allocation.id.slice(0, 8));
     this.#machine = new AllocMachine(this.#specs(), rulesOf(this.#group), environment.random, this.#nowMs, restored);
+    this.#health = new HealthJudge({
+      clock: environment.clock,
+      timers: this.#timers,
+      ages: this.#ages,
+      machine: this.#machine,
+      services: this.#services,
+      due: hooks.changed,
+    });
     this.#hooks = parts.hooks;
     this.#tasks = this.#createTasks();
   }
@@ -173,7 +180,7 @@ export class AllocRunner {
    * allocation is stopped here.
    */
   resume(): void {
-    this.#resumedAtMs = this.#nowMs;
+    this.#health.resume();
     this.#transition(() => earliestExitFirst(this.#machine.resume(this.#nowMs), this.#tasks));
     this.stopIfUnwanted();
   }
@@ -390,25 +397,9 @@ export class AllocRunner {
     for (const task of this.#tasks.values()) task.fail(event);
   }
 
-  /**
-   * Decides once whether the allocation is healthy. Its deployment waits for this decision. If the allocation replaces
-   * one on a draining node, the drain waits too.
-   */
   #judgeHealth(effects: readonly AllocEffect[]): void {
-    const { deploymentStatus } = this.#allocation;
-    const rules = healthRulesOf(this.#inJob());
-    if (rules === null || rules.healthCheck === "manual") return;
-    if (typeof deploymentStatus?.healthy === "boolean" || this.#machine.beganAtMs === 0) return;
-    const { tasks } = this.#machine;
-    const beganAtMs = Math.max(this.#machine.beganAtMs, this.#resumedAtMs, deploymentStatus?.timestampMs ?? 0);
-    const checks = this.#services.health(this.#group, rules.healthCheck !== "task_states");
-    const health = judgeHealth(tasks, rules, beganAtMs, (at) => this.#ages.ageMs(at), checks);
-    if (health.kind === "undecided")
-      return this.#timers.arm("health", health.afterMs, () => this.#transition(() => []));
-    // A task that only seems to run proves nothing. Its exit or its recovery leads to the next judgement.
-    if (health.kind === "healthy" && (this.#mayHaveExited || effects.some(isRecovery))) return;
-    this.#timers.disarm("health");
-    this.#ages.clear();
+    const health = this.#health.judge(this.#inJob(), () => this.#mayHaveExited || effects.some(isRecovery));
+    if (health === undefined) return;
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
     this.#decideHealth(health.kind === "healthy");
   }
