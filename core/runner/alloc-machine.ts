@@ -24,9 +24,17 @@ export interface AllocRules {
   readonly isExclusive?: boolean;
 }
 
+/** An instant as the uptime of the machine. Two instants can be compared only if they have the same boot id. */
+export interface SinceBoot {
+  readonly boot: string;
+  readonly uptimeMs: number;
+}
+
 export interface AllocSnapshot {
   readonly tasks: Readonly<Record<string, TaskSnapshot>>;
   readonly beganAtMs: number;
+  /** `beganAtMs` on a clock that cannot be set. The client adds it when it stores the snapshot. */
+  readonly beganSinceBoot?: SinceBoot | undefined;
   readonly isStopping: boolean;
   /** Whether the allocation has exceeded `max_run_duration`. */
   readonly hasOutrun: boolean;
@@ -122,7 +130,7 @@ export class AllocMachine {
   }
 
   /** Uses the changed settings of a job that was updated in place. A new maximum duration counts from the beginning. */
-  update(specs: readonly TaskSpec[], rules: AllocRules, nowMs: number): readonly AllocEffect[] {
+  update(specs: readonly TaskSpec[], rules: AllocRules, elapsedMs: number): readonly AllocEffect[] {
     const hasNewLimit = rules.maxRunDurationNs !== this.#rules.maxRunDurationNs;
     this.#rules = rules;
     for (const spec of specs) this.#tasks.get(spec.name)?.update(spec);
@@ -130,21 +138,21 @@ export class AllocMachine {
     this.#isOverdue = false;
     if (rules.maxRunDurationNs === 0) return [{ kind: "disarm", timer: "max-run" }];
     this.#effects = [];
-    this.#armMaxRun(nowMs);
+    this.#armMaxRun(elapsedMs);
     return this.#effects;
   }
 
   begin(nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       this.#beganAtMs = nowMs;
-      this.#armMaxRun(nowMs);
+      this.#armMaxRun(0);
     });
   }
 
-  /** Continues after a restart of the agent. */
-  resume(nowMs: number): readonly AllocEffect[] {
+  /** Continues after a restart of the agent. `elapsedMs` is the time since the allocation began. */
+  resume(nowMs: number, elapsedMs = nowMs - this.#beganAtMs): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
-      this.#armMaxRun(nowMs);
+      this.#armMaxRun(elapsedMs);
       for (const [name, task] of this.#tasks) {
         if (task.hasProcess) this.#unconfirmedRuns.set(name, task.run);
         this.#collect(name, task.resume(nowMs));
@@ -376,12 +384,12 @@ export class AllocMachine {
     for (const effect of effects) this.#effects.push({ kind: "task", task, effect });
   }
 
-  #armMaxRun(nowMs: number): void {
+  #armMaxRun(elapsedMs: number): void {
     if (this.#rules.maxRunDurationNs === 0 || this.#hasOutrun) return;
     const maxRunMs = this.#rules.maxRunDurationNs / 1e6;
     // The delay is capped at the full duration, because the wall clock may have been set back since the allocation
     // began.
-    this.#arm("max-run", Math.min(maxRunMs, this.#beganAtMs + maxRunMs - nowMs));
+    this.#arm("max-run", Math.min(maxRunMs, maxRunMs - elapsedMs));
   }
 
   #arm(timer: AllocTimer, delayMs: number): void {

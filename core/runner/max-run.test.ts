@@ -74,7 +74,7 @@ test.each([
 ])("in an update in place, %s", (_, beforeNs, afterNs, effects) => {
   const machine = new AllocMachine([main], { shutdownDelayNs: 0, maxRunDurationNs: beforeNs }, new Prng(1), 1);
   machine.begin(1);
-  expect(machine.update([main], { shutdownDelayNs: 0, maxRunDurationNs: afterNs }, 10_001)).toEqual(effects);
+  expect(machine.update([main], { shutdownDelayNs: 0, maxRunDurationNs: afterNs }, 10_000)).toEqual(effects);
 });
 
 test("a limit that is extended before an overdue task is recovered lets the task continue", () => {

@@ -3,7 +3,7 @@
  * are synchronous state machines; `services/client/alloc` passes in what happens and carries out their effects.
  */
 export { AllocMachine } from "./alloc-machine.ts";
-export type { AllocEffect, AllocRules, AllocSnapshot } from "./alloc-machine.ts";
+export type { AllocEffect, AllocRules, AllocSnapshot, SinceBoot } from "./alloc-machine.ts";
 export { type EventDraft, events, type Exit } from "./events.ts";
 export { type ChecksHealth, type Health, judgeHealth } from "./health.ts";
 export { type PauseState, pauseOverrides } from "./pause.ts";

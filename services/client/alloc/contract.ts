@@ -11,7 +11,7 @@ import type {
   TaskState,
 } from "#core/model";
 import type { WorkloadName } from "#core/rpc";
-import type { DescribedStatus } from "#core/runner";
+import type { DescribedStatus, SinceBoot } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { AgentConsul } from "#client/consul";
@@ -38,6 +38,7 @@ export type GroupInJob = Omit<TaskInJob, "task">;
 /** The environment that all allocations of this client share. */
 export interface AllocEnvironment {
   readonly clock: Clock;
+  readonly sinceBoot: () => SinceBoot;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;

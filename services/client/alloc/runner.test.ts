@@ -36,9 +36,10 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const quiet: Logger = { log: () => undefined, child: () => quiet };
 
 /** Runs an allocation, or continues the one that an earlier agent has left in the folder. */
-function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): AllocRunner {
+function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob(), boot = "first"): AllocRunner {
   const environment = {
     clock: time,
+    sinceBoot: () => ({ boot, uptimeMs: time.monotonicMs() }),
     timers: time,
     random: new Prng(1),
     logger: quiet,
@@ -373,6 +374,29 @@ test.each([
   time.freeze(each.pauseMs);
   await time.pass(62_000);
   expect(runner.allocation.deploymentStatus?.healthy).toBe(each.healthy);
+});
+
+test.each([
+  { event: "restart", jumpMs: 7_200_000, leftMs: 40_000 },
+  { event: "restart", jumpMs: -15_000, leftMs: 40_000 },
+  { event: "update", jumpMs: 7_200_000, leftMs: 70_000 },
+  // Only the wall clock can tell for how long the machine was off.
+  { event: "reboot", jumpMs: 30_000, leftMs: 10_000 },
+])("max_run_duration counts the time that has really passed: %o", async ({ event, jumpMs, leftMs }) => {
+  const [time, job] = [new ManualTime(), jobWith("batch", { maxRunDurationNs: 60e9 })];
+  const { runner: first, driver } = await runWithLateExit(time, job);
+  vi.mocked(driver.exitTimeMs)?.mockReturnValue(undefined);
+  await time.pass(19_000);
+  time.adjust(jumpMs);
+  if (event === "update") first.update({ ...first.allocation, job: jobWith("batch", { maxRunDurationNs: 90e9 }) });
+  else first.detach();
+  const recover: Driver["recover"] = () => Promise.resolve(ok({ pid: 1 }));
+  const boot = event === "reboot" ? "second" : "first";
+  const runner = event === "update" ? first : runWith({ ...driver, recover }, time, job, boot);
+  await time.pass(leftMs - 1);
+  expect(runner.isStopping).toBe(false);
+  await time.pass(1);
+  expect(runner.isStopping).toBe(true);
 });
 
 test.each([

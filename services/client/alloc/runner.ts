@@ -25,6 +25,7 @@ import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
 import { healthRulesOf, rulesOf, specsOf } from "./rules.ts";
+import { RunDuration } from "./run-duration.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
@@ -51,6 +52,7 @@ export class AllocRunner {
   #group: TaskGroup;
   #machine: AllocMachine;
   readonly #ages: Ages;
+  readonly #duration: RunDuration;
   readonly #services: AllocServices;
   readonly #health: HealthJudge;
   readonly #hooks: HookRunner;
@@ -69,6 +71,7 @@ export class AllocRunner {
   ) {
     this.#environment = environment;
     this.#ages = new Ages(environment.clock);
+    this.#duration = new RunDuration(environment, restored?.beganSinceBoot);
     this.#timers = new NamedTimers(environment.timers);
     const hooks = {
       changed: () => this.#transition(() => []),
@@ -171,6 +174,7 @@ export class AllocRunner {
 
   /** Starts a new allocation. */
   begin(): void {
+    this.#duration.begin();
     this.#transition(() => this.#machine.begin(this.#nowMs));
   }
 
@@ -181,7 +185,7 @@ export class AllocRunner {
    */
   resume(): void {
     this.#health.resume();
-    this.#transition(() => earliestExitFirst(this.#machine.resume(this.#nowMs), this.#tasks));
+    this.#transition(() => earliestExitFirst(this.#machine.resume(this.#nowMs, this.#elapsedMs), this.#tasks));
     this.stopIfUnwanted();
   }
 
@@ -205,7 +209,7 @@ export class AllocRunner {
     if (this.#allocation.deploymentStatus?.healthy === null) this.#store.writeAllocation(this.#allocation);
     this.#job = parts.value.job;
     this.#group = groupOnNode(parts.value.group, this.#hooks, this.#environment);
-    const effects = this.#machine.update(this.#specs(), rulesOf(this.#group), this.#nowMs);
+    const effects = this.#machine.update(this.#specs(), rulesOf(this.#group), this.#elapsedMs);
     // If the allocation now belongs to a deployment, this transition judges its health.
     if (this.isWanted) this.#transition(() => effects);
     else this.stopIfUnwanted();
@@ -213,7 +217,7 @@ export class AllocRunner {
 
   /** Applies a change of the client's `max_kill_timeout`. */
   refresh(): void {
-    this.#machine.update(this.#specs(), rulesOf(this.#group), this.#nowMs);
+    this.#machine.update(this.#specs(), rulesOf(this.#group), this.#elapsedMs);
   }
 
   stop(skipShutdownDelay: boolean): void {
@@ -357,6 +361,10 @@ export class AllocRunner {
     return this.#environment.clock.nowMs();
   }
 
+  get #elapsedMs(): number {
+    return this.#duration.elapsedMs(this.#machine.beganAtMs);
+  }
+
   #specs(): TaskSpec[] {
     return specsOf(this.#inJob(), this.#environment);
   }
@@ -425,7 +433,8 @@ export class AllocRunner {
   }
 
   #persist(): void {
-    this.#store.writeProgress(this.#allocation.id, this.#machine.snapshot(), this.#machine.isDone);
+    const progress = { ...this.#machine.snapshot(), beganSinceBoot: this.#duration.began };
+    this.#store.writeProgress(this.#allocation.id, progress, this.#machine.isDone);
   }
 
   #carryOut(effect: AllocEffect): void {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { cpus } from "node:os";
+import { cpus, uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import { withConsulFacts } from "#core/consul";
@@ -42,6 +42,7 @@ import { NodeTokens } from "./tokens.ts";
 import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
 import type { Outages } from "#client/outages";
+import { bootId } from "#client/process";
 
 export interface ClientNodeOptions {
   readonly config: ClientConfig;
@@ -372,6 +373,7 @@ export class ClientNode {
     const { config, clock, timers, random, logger } = this.#options;
     return {
       clock,
+      sinceBoot: () => ({ boot: bootId(), uptimeMs: uptime() * 1000 }),
       timers,
       random,
       logger: logger.child("alloc"),
