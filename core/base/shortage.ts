@@ -11,6 +11,12 @@ export function meansOutOfSpace(message: string): boolean {
   return /\b(ENOSPC|EDQUOT)\b|no space left on device|disk quota exceeded|disk is full/i.test(message);
 }
 
+/** Whether an error is a shortage or fault of the machine, which may pass and says nothing about a task. */
+export function meansNodeTrouble(message: string): boolean {
+  const others = /\b(ENOMEM|ENOBUFS|EAGAIN|EIO)\b|cannot allocate memory|resource temporarily unavailable/i;
+  return meansOutOfFiles(message) || meansOutOfSpace(message) || others.test(message);
+}
+
 export const OPEN_FILES_HINT = "raise the agent's limit of open files (LimitNOFILE with systemd, or ulimit -n)";
 
 /** Returns the hint for a file that cannot be written. */

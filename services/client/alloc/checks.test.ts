@@ -24,6 +24,8 @@ test.each(["tcp", "http"])("a %s check does not fail because the agent cannot op
 
 test.each([
   ["EMFILE", []],
+  ["EAGAIN", []],
+  ["ENOMEM", []],
   ["ENOENT", ["critical"]],
 ])("a script check that cannot start because of %s reports %j", async (code, expected) => {
   const [timers, stop, statuses] = [new ManualTime(), new AbortController(), [] as string[]];

@@ -1,4 +1,4 @@
-import { failureOf, meansOutOfFiles, type Timers } from "#core/base";
+import { failureOf, meansNodeTrouble, type Timers } from "#core/base";
 import { scriptStatus, type WatchedCheck } from "#core/consul";
 import { formatDuration } from "#core/values";
 import type { Driver } from "#client/driver/contract";
@@ -66,9 +66,9 @@ async function runScript(
   return { Status: scriptStatus(code), Output: output || `the script exited with code ${code}` };
 }
 
-/** A script that the agent lacks the files to start has no result, because that says nothing about the task. */
+/** A script that the agent lacks the resources to start has no result, because that says nothing about the task. */
 function notRun(reason: string): ScriptResult | undefined {
-  return meansOutOfFiles(reason) ? undefined : critical(reason);
+  return meansNodeTrouble(reason) ? undefined : critical(reason);
 }
 
 function critical(Output: string): ScriptResult {

@@ -1,4 +1,4 @@
-import { meansOutOfFiles } from "#core/base";
+import { meansNodeTrouble } from "#core/base";
 import type { CheckAnswer, Probe } from "#core/discovery";
 
 const reasons: ReadonlyMap<string, string> = new Map([
@@ -16,5 +16,5 @@ export function socketAddress(address: string, port: number): string {
 /** Says why a check could not reach its service, worded as in Nomad's API. */
 export function unreached({ code = "", message }: NodeJS.ErrnoException, { address, port }: Probe): CheckAnswer {
   const output = `dial tcp ${socketAddress(address, port)}: ${reasons.get(code) ?? message}`;
-  return { isPassing: false, statusCode: 0, output, ...(meansOutOfFiles(code) && { isInconclusive: true }) };
+  return { isPassing: false, statusCode: 0, output, ...(meansNodeTrouble(code) && { isInconclusive: true }) };
 }
