@@ -1,13 +1,20 @@
 import { join } from "node:path";
-import type { TimerHandle, Timers } from "#core/base";
+import type { Failure, Result, TimerHandle, Timers } from "#core/base";
 import type { Answer } from "#core/template";
 import { isWithin } from "#client/confined";
 import type { TaskShare } from "./budget.ts";
 import { FILE_BYTES_MAX, readInside, versionOf } from "./files.ts";
 import type { Sandbox } from "./protocol.ts";
+import { isNodeTrouble } from "./retries.ts";
 import { absolutePath } from "./sandbox.ts";
 
 const FILE_INTERVAL_MS = 2000;
+
+interface FileWatch {
+  stop(): void;
+  refresh(): Promise<void>;
+  condition(): { readonly problem: Failure | undefined };
+}
 
 /**
  * Watches the files that the templates of one task read. Their total size is limited to `FILE_BYTES_MAX`. A task can make
@@ -29,12 +36,17 @@ export class FileWatches {
     this.#share = share;
   }
 
-  watch(path: string, onAnswer: (answer: Answer) => void): { stop(): void; refresh(): Promise<void> } {
+  watch(path: string, onAnswer: (answer: Answer) => void): FileWatch {
     let known: string | undefined;
+    let problem: Failure | undefined;
     const check = (): void => {
       const version = versionOf(this.#sandbox, path);
-      if (version !== known) onAnswer(this.#read(path));
-      known = version;
+      if (version === known) return;
+      const content = this.#read(path);
+      problem = !content.ok && isNodeTrouble(content.failure) ? content.failure : undefined;
+      // A fault of the node says nothing about the file, so the last answer stands and the next check reads it again.
+      known = problem ? undefined : version;
+      if (!problem) onAnswer(this.#answer(path, content));
     };
     this.#checks.add(check);
     void this.#request(check);
@@ -46,7 +58,7 @@ export class FileWatches {
       this.#timer?.cancel();
       this.#timer = undefined;
     };
-    return { stop, refresh: () => this.#request(check) };
+    return { stop, refresh: () => this.#request(check), condition: () => ({ problem }) };
   }
 
   #request(check: () => void): Promise<void> {
@@ -65,10 +77,13 @@ export class FileWatches {
     });
   }
 
-  #read(path: string): Answer {
-    this.#lengths.delete(path);
+  #read(path: string): Result<string> {
     const used = [...this.#lengths.values()].reduce((sum, length) => sum + length, 0);
-    const content = readInside(this.#sandbox, path, FILE_BYTES_MAX - used);
+    return readInside(this.#sandbox, path, FILE_BYTES_MAX - used + (this.#lengths.get(path) ?? 0));
+  }
+
+  #answer(path: string, content: Result<string>): Answer {
+    this.#lengths.delete(path);
     if (!content.ok) return { kind: "error", message: content.failure.message };
     this.#lengths.set(path, content.value.length);
     const isSecret = isWithin(join(this.#sandbox.base, "secrets"), absolutePath(this.#sandbox, path));

@@ -37,6 +37,10 @@ export class TemplateHistory {
     return this.wasRendered(id) && this.#earlier[id]?.output !== this.#marks[id]?.output;
   }
 
+  hasInputs(id: string, inputs: string): boolean {
+    return this.#marks[id]?.inputs === inputs;
+  }
+
   isLastOutput(id: string, content: string | undefined): boolean {
     return content !== undefined && hashOf(content) === this.#marks[id]?.output;
   }
@@ -45,10 +49,9 @@ export class TemplateHistory {
    * Records a complete rendering. If neither the inputs nor the existing file have changed, the returned pass has the
    * content of that file in place of the new output.
    */
-  note(id: string, inputs: string, pass: Pass, readFile: () => string | undefined, explain: () => LastChange): Pass {
+  note(id: string, inputs: string, pass: Pass, existing: string | undefined, explain: () => LastChange): Pass {
     const mark = this.#marks[id];
-    const existing = mark?.inputs === inputs ? readFile() : undefined;
-    if (this.isLastOutput(id, existing)) return { ...pass, output: existing, writes: [] };
+    if (this.hasInputs(id, inputs) && this.isLastOutput(id, existing)) return { ...pass, output: existing, writes: [] };
     const output = hashOf(pass.output);
     this.#marks = {
       ...this.#marks,

@@ -1,4 +1,4 @@
-import { err, type Failure, ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import type { Pass } from "#core/template";
 import { type FileAccess, isWithin, type Owner, writeInside } from "#client/confined";
 import type { Item } from "./items.ts";
@@ -10,7 +10,6 @@ import { absolutePath } from "./sandbox.ts";
  * that runs as the file's owner.
  */
 const PERMISSIONS = 0o777;
-const TEMPORARY_CODES = new Set(["ENOSPC", "EDQUOT", "EIO"]);
 
 export interface OutputOptions {
   /** The default owner of the files, for templates that set no `uid` or `gid`. */
@@ -38,9 +37,4 @@ export function writeOutput(item: Item, pass: Pass, sandbox: Sandbox, options: O
   }
   if (pass.output === undefined) return ok(undefined);
   return put(destination, pass.output, block.perms === "" ? undefined : Number.parseInt(block.perms, 8));
-}
-
-/** Whether a write has failed because the disk is full or faulty, so that it may succeed later. */
-export function isDiskTrouble({ cause }: Failure): boolean {
-  return TEMPORARY_CODES.has((cause as NodeJS.ErrnoException | undefined)?.code ?? "");
 }

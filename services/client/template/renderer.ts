@@ -52,7 +52,8 @@ export class TemplateRenderer {
   }
 
   /**
-   * Renders a template with the known answers. Fails with `timeout` or `too_large` if the template exceeds the limits.
+   * Renders a template with the known answers. Fails with `timeout` or `too_large` if the template exceeds the limits,
+   * and with `unavailable` if the worker cannot start or is killed.
    */
   render(text: TemplateText, answers: ReadonlyMap<string, Answer>, settings: RenderSettings): Promise<Result<Pass>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the renderer of templates is closed"));
@@ -118,13 +119,15 @@ export class TemplateRenderer {
   /** Handles a worker that exited by itself, for example because it ran out of memory. */
   #failed({ isOutOfMemory, reason }: WorkerEnd): void {
     if (isOutOfMemory && this.#hasRendered && this.#current) return this.#repeat(this.#current);
-    const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };
-    const what = isOutOfMemory
-      ? `took more than ${this.#limits.memoryMib} MiB of memory`
-      : `could not be rendered, because the worker process failed (${reason})`;
+    const failure = isOutOfMemory ? this.#exceeded("too_large", `${this.#limits.memoryMib} MiB of memory`) : undefined;
     this.#forget();
-    this.#finish(err(isOutOfMemory ? "too_large" : "internal", `${file}: execute: the template ${what}`));
+    this.#finish(failure ?? err("unavailable", `the process that renders templates failed (${reason})`));
     this.#next();
+  }
+
+  /** Blames the template that the worker has been given, if there is one. */
+  #exceeded(code: "timeout" | "too_large", limit: string): Result<never> | undefined {
+    return this.#current && err(code, `${this.#current.job.text.file}: execute: the template took more than ${limit}`);
   }
 
   /** Tries again in a new worker, because the caches of other tasks' templates may have filled the old one. */
@@ -137,9 +140,9 @@ export class TemplateRenderer {
   }
 
   async #giveUp(limitMs: number): Promise<void> {
-    const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };
+    const failure = this.#exceeded("timeout", `${limitMs} ms`);
     const stopped = this.#stopWorker();
-    this.#finish(err("timeout", `${file}: execute: the template took more than ${limitMs} ms`));
+    this.#finish(failure ?? err("unavailable", `the process that renders templates did not start in ${limitMs} ms`));
     await stopped;
     this.#next();
   }

@@ -14,6 +14,7 @@ import { readInside } from "./files.ts";
 import { hashOf, TemplateHistory, type TemplateMarks } from "./history.ts";
 import type { Item } from "./items.ts";
 import type { RenderSettings, Sandbox } from "./protocol.ts";
+import { isNodeTrouble } from "./retries.ts";
 
 type Answers = ReadonlyMap<string, Answer>;
 
@@ -64,16 +65,21 @@ export class Renderings {
    */
   async render(item: Item, answers: Answers, keepsFile: boolean): Promise<Result<Pass>> {
     const { share } = this.#options;
-    const output =
-      item.block.once && this.history.wasRendered(item.id) ? await share.inTurn(() => this.#readFile(item)) : undefined;
+    const isFinal = item.block.once && this.history.wasRendered(item.id);
+    const kept = isFinal ? await share.inTurn(() => this.#readFile(item)) : ok(undefined);
+    if (!kept.ok) return kept;
+    const output = kept.value;
     // An empty file may be the result of a power failure, so it is rendered again.
     if (output) return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
     const pass = await share.withWorker(() => this.#renderWithOwnAnswers(item, answers));
     if (!pass.ok) return pass;
     this.#used.set(item.id, pass.value.used);
-    if (pass.value.output !== undefined) return ok(this.#note(item, pass.value, answersTo(pass.value.used, answers)));
-    const existing = keepsFile ? this.#readFile(item) : undefined;
-    return this.history.isLastOutput(item.id, existing) ? ok({ ...pass.value, output: existing, writes: [] }) : pass;
+    if (pass.value.output !== undefined) return this.#note(item, pass.value, answersTo(pass.value.used, answers));
+    const existing = keepsFile ? this.#readFile(item) : ok(undefined);
+    if (!existing.ok) return existing;
+    return this.history.isLastOutput(item.id, existing.value)
+      ? ok({ ...pass.value, output: existing.value, writes: [] })
+      : pass;
   }
 
   /**
@@ -102,14 +108,16 @@ export class Renderings {
     });
   }
 
-  #note(item: Item, pass: Pass, answers: Answers): Pass {
+  #note(item: Item, pass: Pass, answers: Answers): Result<Pass> {
     const timeMs = this.#options.clock.nowMs();
     const inputs = hashOf([item.text.source, Array.from(answers.values(), encodeAnswer)]);
+    const existing = this.history.hasInputs(item.id, inputs) ? this.#readFile(item) : ok(undefined);
+    if (!existing.ok) return existing;
     const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
-    const noted = this.history.note(item.id, inputs, pass, () => this.#readFile(item), explain);
+    const noted = this.history.note(item.id, inputs, pass, existing.value, explain);
     const references = new Map(Array.from(answers, ([name, answer]) => [name, new WeakRef(answer)]));
     this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers: references });
-    return noted;
+    return ok(noted);
   }
 
   #reason(id: string, { used }: Pass, answers: Answers): string {
@@ -120,9 +128,10 @@ export class Renderings {
     return changed.length > 0 ? `${missingText(changed, answers)} changed` : "the file was changed or removed";
   }
 
-  #readFile({ destination }: Item): string | undefined {
+  /** A file that the node cannot read just now must not count as lost, because replacing it may restart the task. */
+  #readFile({ destination }: Item): Result<string | undefined> {
     const content = readInside(this.#sandbox, destination);
-    return content.ok ? content.value : undefined;
+    return content.ok || isNodeTrouble(content.failure) ? content : ok(undefined);
   }
 }
 

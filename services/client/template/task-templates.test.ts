@@ -318,9 +318,11 @@ test("a full disk delays the change of one file, and the task is told when the f
   expect([await play.next(1), written("local/out")]).toEqual([["restart {}"], "new"]);
 });
 
-test("a full disk fails a task that has not started", async () => {
+test("a full disk fails a task that has not started after a few attempts", async () => {
   const play = await new Play().start({ embeddedTmpl: "x", destPath: "local/out" });
   play.fullFor = "local/out";
+  expect(await play.next(1)).toEqual([expect.stringMatching(/^The task waits/)]);
+  await eventually("the last attempt", () => play.time.pass(8000).then(() => play.refusals === 5));
   expect(await play.next(1)).toEqual(["Template failed: write ROOT/task/local/out: no space left on device"]);
 });
 

@@ -17,10 +17,11 @@ import { Deliveries } from "./deliveries.ts";
 import { FileWatches } from "./file-watches.ts";
 import type { TemplateMarks } from "./history.ts";
 import { type Item, memberOf, readItems } from "./items.ts";
-import { isDiskTrouble, type OutputOptions, writeOutput } from "./outputs.ts";
+import { type OutputOptions, writeOutput } from "./outputs.ts";
 import { PassSizes } from "./pass-sizes.ts";
 import type { Sandbox } from "./protocol.ts";
 import { type RenderingOptions, Renderings } from "./renderings.ts";
+import { delayText, isNodeTrouble, RenderRetries, RETRIES_BEFORE_START, retryPauseMs } from "./retries.ts";
 import type { TemplateSettings } from "./settings.ts";
 import { ANONYMOUS_TEXT, expiryText, refusalText, statusOf } from "./status.ts";
 import { type DependencySources, TaskWatches } from "./task-watches.ts";
@@ -76,9 +77,6 @@ const BURST_ANSWERS = 32;
 const BURST_PAUSE_MS = 2000;
 /** The maximum time that `renderNow` waits for fresh secrets, and then again for the files to be written. */
 const REQUEST_WAIT_MS = 4000;
-/** The pause before a write is retried after a disk error. It doubles with each attempt. */
-const RETRY_FIRST_MS = 1000;
-const RETRY_MAX_MS = 30_000;
 
 /** Manages the templates of one task: reads their sources, renders them, writes the results, and tells the observer. */
 export class TaskTemplates {
@@ -92,10 +90,11 @@ export class TaskTemplates {
   readonly #sizes: PassSizes;
   readonly #deliveries: Deliveries;
   readonly #renderings: Renderings;
-  /** The templates whose newest output could not be written because of a disk error, each with its warning. */
+  /** The templates whose newest output could not be written because of a fault of the node, each with its warning. */
   readonly #unwritten = new Map<string, string>();
   #retryTimer: TimerHandle | undefined;
-  #retryMs = RETRY_FIRST_MS;
+  #writeRetries = 0;
+  readonly #renderRetries = new RenderRetries();
   #lastRequest: Promise<unknown> = Promise.resolve();
   #waitingRequest: Promise<TemplateStatus[]> | undefined;
   #onIdle: (() => void) | undefined;
@@ -170,7 +169,7 @@ export class TaskTemplates {
       set: this.#set,
       watches: this.#watches,
       renderings: this.#renderings,
-      unwritten: this.#unwritten,
+      unwritten: new Map([...this.#unwritten, ...this.#renderRetries.warnings]),
     };
     return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
   }
@@ -309,9 +308,14 @@ export class TaskTemplates {
   }
 
   async #update(ids: readonly string[]): Promise<void> {
+    const passes = await this.#renderAll(ids);
+    if (this.#hasEnded) return;
+    const warn = (text: string): void => this.#options.observer.warn(this.#clean(text));
+    const pauseMs = this.#renderRetries.pauseMs(passes, this.#hasStarted, warn);
+    // The round stays open, so that new values cannot cut the pause short, and related files still change together.
+    if (pauseMs !== undefined) return void this.#after(pauseMs, () => void this.#update(ids));
     const written = new Map<string, Result<Pass>>();
-    for (const [id, pass] of await this.#renderAll(ids))
-      await this.#inTurn(() => written.set(id, this.#write(id, pass)));
+    for (const [id, pass] of passes) await this.#inTurn(() => written.set(id, this.#write(id, pass)));
     await this.#inTurn(() => {
       this.#isRendering = false;
       const hadStarted = this.#hasStarted;
@@ -425,7 +429,7 @@ export class TaskTemplates {
   }
 
   /**
-   * Writes the result of a rendering if it is new. If a disk error prevents that after the task has started, the
+   * Writes the result of a rendering if it is new. If a full disk or another fault of the node prevents that, the
    * rendering is treated as having no output. The task is therefore told of the change only after a later attempt has
    * succeeded.
    */
@@ -436,20 +440,21 @@ export class TaskTemplates {
       : pass;
     if (written.ok) {
       this.#unwritten.delete(id);
-      if (this.#unwritten.size === 0) this.#retryMs = RETRY_FIRST_MS;
+      if (this.#unwritten.size === 0) this.#writeRetries = 0;
       return pass;
     }
-    if (!this.#hasStarted || !isDiskTrouble(written.failure)) return written;
-    const text = `The task keeps its old file until the new one can be written: ${written.failure.message}`;
+    const mayRetry = this.#hasStarted || this.#writeRetries < RETRIES_BEFORE_START;
+    if (!mayRetry || !isNodeTrouble(written.failure)) return written;
+    const text = delayText("written", this.#hasStarted, written.failure);
     if (!this.#unwritten.has(id)) this.#options.observer.warn(this.#clean(text));
     this.#unwritten.set(id, text);
-    if (!this.#retryTimer) this.#retryTimer = this.#after(this.#retryMs, () => this.#retryWrites());
+    if (!this.#retryTimer) this.#retryTimer = this.#after(retryPauseMs(this.#writeRetries), () => this.#retryWrites());
     return ok({ ...pass.value, output: undefined });
   }
 
   #retryWrites(): void {
     this.#retryTimer = undefined;
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
+    this.#writeRetries++;
     this.#set.invalidate((id) => this.#unwritten.has(id));
     this.#step();
   }
