@@ -11,6 +11,7 @@ import { scopeOf } from "../launch.ts";
 import type { ServedProxy } from "../proxy-contract.ts";
 import type { AllocContext, AllocHook, HookResult, TaskContext, TaskHook } from "./contract.ts";
 import { ABORTED } from "./hook-runner.ts";
+import { outlastNodeTrouble } from "./node-trouble.ts";
 import { writeToken } from "./token-file.ts";
 
 const ADS_SOCKET = "xds.sock";
@@ -46,9 +47,10 @@ export const envoyControlPlane: TaskHook = {
     return written.ok ? ok({}) : recoverable(`cannot configure the proxy: ${written.failure.message}`);
   },
   resume(context) {
-    void serve(context)
-      .catch((thrown: unknown) => ({ ok: false, failure: failureOf(thrown) }) as const)
-      .then((served) => served.ok || context.control.restart(`cannot take over the proxy: ${served.failure.message}`));
+    void outlastNodeTrouble(context, "take over the proxy", () => serve(context)).then(
+      (served) =>
+        served?.ok === false && context.control.restart(`cannot take over the proxy: ${served.failure.message}`),
+    );
   },
 };
 
@@ -117,12 +119,13 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     followHosts();
     proxies.changed(task.name);
   };
-  control.keepOpen(proxies.add(task.name, served.value));
+  const added = proxies.add(task.name, served.value);
   // While a connection waits for its turn, Envoy's large first request stays in the kernel.
   const socket = await openTaskSocket(taskPlaces, ADS_SOCKET, (connection) => served.value.accept(connection), {
     pauseOnConnect: true,
   });
-  if (socket.ok) control.keepOpen(socket.value);
+  if (socket.ok) for (const resource of [added, socket.value]) control.keepOpen(resource);
+  else added[Symbol.dispose]();
   return socket.ok ? served : socket;
 }
 

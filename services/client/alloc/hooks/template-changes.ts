@@ -4,6 +4,7 @@ import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
 import type { TaskContext } from "./contract.ts";
+import { outlastNodeTrouble } from "./node-trouble.ts";
 
 const SCRIPT_TIMEOUT_MS = 5_000;
 const SCRIPT_TIMEOUT_MS_MAX = 86_400_000;
@@ -46,9 +47,9 @@ export class TemplateChanges {
 
   runScript(script: ChangeCommand): Promise<void> {
     return this.#enqueue(script, async (runId) => {
-      const ran = await this.#execute(runId, script);
+      const ran = await outlastNodeTrouble(this.#context, `run ${script.command}`, () => this.#execute(runId, script));
       // A script that ended together with its task has not failed.
-      if ((await this.#context.control.running()) !== runId) return;
+      if (!ran || (await this.#context.control.running()) !== runId) return;
       const what = `script ${script.command} with arguments [${script.args.join(" ")}]`;
       if (ran.ok) return this.#context.emit(events.hookMessage(`Template successfully ran ${what}`));
       this.#context.emit(events.hookFailed(`Template failed to run ${what}: ${ran.failure.message}`));
