@@ -8,7 +8,7 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { err, ok, type Result } from "#core/base";
+import { err, meansNodeTrouble, ok, type Result } from "#core/base";
 import { pinInside } from "#client/confined";
 import { shownMessage } from "./redaction.ts";
 
@@ -53,6 +53,8 @@ export async function callPlugin<Input extends DescMessage, Output extends DescM
   if (signal.aborted) return stopped(pluginId, name);
   // The plugin can write to the folder. Pinning keeps it from redirecting the agent to another socket with a link.
   const pinned = pinInside(folder, "csi.sock");
+  if (!pinned.ok && meansNodeTrouble(pinned.failure.message))
+    return err("unavailable", `cannot reach plugin ${pluginId}: ${pinned.failure.message}`);
   if (!pinned.ok)
     return err("unavailable", `plugin ${pluginId} does not listen on its socket csi.sock`, {
       hint: "pass it the value of CSI_ENDPOINT",

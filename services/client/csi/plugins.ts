@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, messageWithHint, type Timers } from "#core/base";
+import { type Clock, meansNodeTrouble, messageWithHint, type Timers } from "#core/base";
 import { CSIInfo, type CsiRole, csiRolesOf, type Node, type TaskCSIPluginConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { sleep } from "#client/waiting";
@@ -85,7 +85,8 @@ export class PluginInstances {
     const { clock, timers } = this.#options;
     const { task, signal } = instance;
     if (!(await task.running)) return;
-    const deadlineMs = clock.monotonicMs() + task.config.healthTimeoutNs / 1e6;
+    const timeoutMs = task.config.healthTimeoutNs / 1e6;
+    let deadlineMs = clock.monotonicMs() + timeoutMs;
     let wasHealthy = false;
     while (!signal.aborted) {
       const found = await examine(instance);
@@ -93,7 +94,9 @@ export class PluginInstances {
       // A plugin usually needs a moment to listen. Reporting that would make the node register twice.
       if (found.healthy || wasHealthy) this.#update(instance, found);
       wasHealthy ||= found.healthy;
-      if (!wasHealthy && clock.monotonicMs() > deadlineMs) return task.onTimeout(found.healthDescription);
+      // A probe that the node cannot make says nothing about the plugin, which may have run for long under another agent.
+      if (meansNodeTrouble(found.healthDescription)) deadlineMs = clock.monotonicMs() + timeoutMs;
+      else if (!wasHealthy && clock.monotonicMs() > deadlineMs) return task.onTimeout(found.healthDescription);
       await sleep(timers, wasHealthy ? PROBE_INTERVAL_MS : FIRST_PROBES_MS, signal);
     }
   }

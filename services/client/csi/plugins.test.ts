@@ -1,0 +1,30 @@
+import { expect, test, vi } from "vitest";
+import { err } from "#core/base";
+import { TaskCSIPluginConfig } from "#core/model";
+import { empty } from "#core/schema";
+import { eventually, ManualTime } from "#test/clients";
+import { PluginInstances } from "./plugins.ts";
+
+const probe = vi.hoisted(() => vi.fn());
+vi.mock("./protocol.ts", () => ({ probe, fingerprint: vi.fn() }));
+
+test("the health timeout of a plugin does not run while the agent cannot open a socket", async () => {
+  const [time, onTimeout] = [new ManualTime(), vi.fn()];
+  probe.mockResolvedValue(err("unavailable", "connect EMFILE"));
+  const watch = new PluginInstances({ clock: time, timers: time }, vi.fn()).watch({
+    allocId: "a",
+    config: empty(TaskCSIPluginConfig, { healthTimeoutNs: 1e8 }),
+    socketFolder: "",
+    mountsPath: "",
+    running: Promise.resolve(true),
+    onHealthy: vi.fn(),
+    onTimeout,
+  });
+  await eventually("the timeout", async () => {
+    if (probe.mock.calls.length > 5) probe.mockResolvedValue(err("unavailable", "connect ECONNREFUSED"));
+    await time.pass(100);
+    return onTimeout.mock.calls.length > 0;
+  });
+  watch[Symbol.dispose]();
+  expect(onTimeout).toHaveBeenCalledWith("connect ECONNREFUSED");
+});
