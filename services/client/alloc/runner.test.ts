@@ -27,6 +27,7 @@ import { ManualTime } from "#test/clients";
 import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { Outages } from "#client/outages";
 import { AgentConsul } from "#client/consul";
+import { taskApi } from "./hooks/task-api.ts";
 import type { TaskRunner } from "./task-runner.ts";
 
 let folder: string;
@@ -475,4 +476,20 @@ test("a stop ends the wait of a poststop task for room", async () => {
   runner.update({ ...runner.allocation, desiredStatus: "stop" });
   await wait();
   expect(runner.report.taskStates["last"]?.state).toBe("dead");
+});
+
+test.each([
+  ["EMFILE", 2, "The node will try again"],
+  ["EACCES", 1, "may not be updated until it restarts"],
+])("a hook that fails with %s at a takeover runs %i times, and an event says so", async (code, count, text) => {
+  const time = new ManualTime();
+  const { runner: first, driver } = await runWithLateExit(time, sampleJob());
+  first.detach();
+  const run = vi.spyOn(taskApi, "run").mockRejectedValueOnce(new Error(code));
+  onTestFinished(() => run.mockRestore());
+  const runner = runWith({ ...driver, recover: () => Promise.resolve(ok({ pid: 1 })) }, time);
+  await time.pass(5_000);
+  runner.detach();
+  expect(run).toHaveBeenCalledTimes(count);
+  expect(runner.report.taskStates["main"]?.events?.at(-1)?.displayMessage).toContain(text);
 });

@@ -19,6 +19,7 @@ import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
 import { combined, type HookRunner } from "./hooks/hook-runner.ts";
 import { hookList } from "./hooks/list.ts";
+import { resumeHooks } from "./hooks/takeover.ts";
 import { activeTemplates } from "./hooks/templates.ts";
 import type { SharedRun } from "./hooks/shared-run.ts";
 import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
@@ -386,20 +387,13 @@ export class TaskRunner implements TaskControl {
   #recovered(): void {
     this.#isUnsure = false;
     this.#host.recovered(this.name);
-    if (!this.#ending.signal.aborted) void this.#resumeHooks();
-  }
-
-  async #resumeHooks(): Promise<void> {
-    const { hooks } = this.#host;
+    if (this.#ending.signal.aborted) return;
     const { run } = this.#machine;
-    for (const hook of this.#neededHooks()) {
-      if (hook.runsAtTakeover) {
-        const repeated = await hooks.run([hook], this.name, () => this.#hookContext());
-        // If the task has ended meanwhile, its next start runs the remaining hooks.
-        if (!repeated.ok || this.#machine.run !== run || this.#machine.phase !== "running") return;
-      }
-      hooks.resume(hook, this.#hookContext());
-    }
+    void resumeHooks(this.#neededHooks(), {
+      hooks: this.#host.hooks,
+      contextOf: () => this.#hookContext(),
+      isRunning: () => this.#machine.run === run && this.#machine.phase === "running",
+    });
   }
 
   /**

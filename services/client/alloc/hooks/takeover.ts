@@ -1,0 +1,34 @@
+import { err, ok } from "#core/base";
+import { events } from "#core/runner";
+import type { TaskContext, TaskHook } from "./contract.ts";
+import type { HookRunner } from "./hook-runner.ts";
+import { outlastNodeTrouble } from "./node-trouble.ts";
+
+interface Takeover {
+  readonly hooks: HookRunner;
+  readonly contextOf: () => TaskContext;
+  /** Whether the run that was taken over still runs. If it has ended, the next start runs the remaining hooks. */
+  readonly isRunning: () => boolean;
+}
+
+/** Continues the hooks of a task that an earlier agent started. The task keeps running even if one of them fails. */
+export async function resumeHooks(needed: readonly TaskHook[], takeover: Takeover): Promise<void> {
+  for (const hook of needed) {
+    if (hook.runsAtTakeover && !(await repeat(hook, takeover))) return;
+    takeover.hooks.resume(hook, takeover.contextOf());
+  }
+}
+
+/** Runs a hook again, and returns whether the later hooks may follow. */
+async function repeat(hook: TaskHook, { hooks, contextOf, isRunning }: Takeover): Promise<boolean> {
+  const context = contextOf();
+  const repeated = await outlastNodeTrouble(context, "take over the task", async () => {
+    const ran = await hooks.run([hook], context.task.name, contextOf);
+    return ran.ok ? ok(undefined) : err("io", ran.failure.message);
+  });
+  if (!repeated || !isRunning()) return false;
+  if (repeated.ok) return true;
+  const { message } = repeated.failure;
+  context.emit(events.hookMessage(`Templates and tokens of the task may not be updated until it restarts: ${message}`));
+  return false;
+}
