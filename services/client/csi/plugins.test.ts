@@ -1,16 +1,15 @@
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { err } from "#core/base";
 import { TaskCSIPluginConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { eventually, ManualTime } from "#test/clients";
 import { PluginInstances } from "./plugins.ts";
-
-const probe = vi.hoisted(() => vi.fn());
-vi.mock("./protocol.ts", () => ({ probe, fingerprint: vi.fn() }));
+import * as protocol from "./protocol.ts";
 
 test("the health timeout of a plugin does not run while the agent cannot open a socket", async () => {
   const [time, onTimeout] = [new ManualTime(), vi.fn()];
-  probe.mockResolvedValue(err("unavailable", "connect EMFILE"));
+  const probe = vi.spyOn(protocol, "probe").mockResolvedValue(err("unavailable", "connect EMFILE"));
+  onTestFinished(() => probe.mockRestore());
   const watch = new PluginInstances({ clock: time, timers: time }, vi.fn()).watch({
     allocId: "a",
     config: empty(TaskCSIPluginConfig, { healthTimeoutNs: 1e8 }),

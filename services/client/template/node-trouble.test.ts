@@ -1,8 +1,9 @@
-import * as processes from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import processes from "node:child_process";
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { err, Prng, type Result, Turns } from "#core/base";
 import { Template } from "#core/model";
 import { empty } from "#core/schema";
@@ -10,16 +11,22 @@ import { NodeBudget, TaskTemplates, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
 import { settings, text } from "./testing.ts";
 
-const shortage = vi.hoisted(() => ({ file: "", refusals: 0 }));
-vi.mock("node:child_process", { spy: true });
-vi.mock("node:fs", async (original) => {
-  const fs = await original<typeof import("node:fs")>();
-  const openSync: typeof fs.openSync = (path, ...rest) => {
-    if (shortage.file === "" || !String(path).endsWith(shortage.file)) return fs.openSync(path, ...rest);
+const shortage = { file: "", refusals: 0 };
+
+// `vi.mock` would miss the modules that earlier test files of this thread have loaded.
+beforeAll(() => {
+  const { openSync } = fs;
+  vi.spyOn(processes, "spawn");
+  vi.spyOn(fs, "openSync").mockImplementation((path, ...rest) => {
+    if (shortage.file === "" || !String(path).endsWith(shortage.file)) return openSync(path, ...rest);
     shortage.refusals++;
     throw Object.assign(new Error("EMFILE"), { code: "EMFILE" });
+  });
+  syncBuiltinESMExports();
+  return () => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
   };
-  return { ...fs, openSync };
 });
 
 const renderer = new TemplateRenderer({ timeMs: 20_000, memoryMib: 256 });
