@@ -88,7 +88,7 @@ export class TextSearch {
     if (this.#compiled.has(pattern) || this.#stepsLeft <= 0) return this.#compiled.get(pattern);
     const compiled = compileRegex(pattern);
     const regex = compiled.ok ? compiled.value : undefined;
-    this.#stepsLeft -= regex?.size ?? pattern.length;
+    this.#stepsLeft -= (regex?.size ?? 0) + pattern.length;
     this.#compiled.set(pattern, regex);
     return regex;
   }

@@ -5,29 +5,49 @@ import { type Assertion, type CharacterTest, RegexFault, type RegexNode } from "
  * is a plain jump if `other` is -1.
  */
 export type Instruction =
-  | { readonly kind: "set"; readonly test: CharacterTest; next: number }
+  | { readonly kind: "set"; readonly test: CharacterTest; readonly cost: number; next: number }
   | { readonly kind: "assert"; readonly at: Assertion; next: number }
   | { readonly kind: "save"; readonly slot: number; next: number }
   | { readonly kind: "fork"; next: number; other: number }
   | { readonly kind: "match" };
 
+export interface Program {
+  readonly instructions: readonly Instruction[];
+  /** The number of steps that a `save` counts as. It copies the positions of all groups. */
+  readonly saveCost: number;
+  /** A limit on the steps for each character of text, and on the steps that compiling has taken. */
+  readonly size: number;
+}
+
+/** The part of a step that an operation counts as if it tests no character. */
+const LIGHT_STEP = 1 / 4;
+const GROUPS_PER_STEP = 64;
 const INSTRUCTIONS_MAX = 50_000;
 
 /**
  * Compiles a pattern to a program that follows all possible paths at once, as Ken Thompson described
  * (https://swtch.com/~rsc/regexp/regexp2.html).
  */
-export function compileProgram(root: RegexNode): readonly Instruction[] {
+export function compileProgram(root: RegexNode, groupCount: number): Program {
   const compiler = new Compiler();
   compiler.emit({ kind: "save", slot: 0, next: 1 });
   compiler.node(root);
   compiler.emit({ kind: "save", slot: 1, next: compiler.program.length + 1 });
   compiler.emit({ kind: "match" });
-  return compiler.program;
+  const saveCost = LIGHT_STEP + Math.floor(groupCount / GROUPS_PER_STEP);
+  const steps = compiler.program.reduce((sum, one) => sum + Math.ceil(costOf(one, saveCost)), 0);
+  return { instructions: compiler.program, saveCost, size: Math.max(steps, Math.ceil(compiler.visits * LIGHT_STEP)) };
+}
+
+export function costOf(instruction: Instruction, saveCost: number): number {
+  if (instruction.kind === "set") return instruction.cost;
+  return instruction.kind === "save" ? saveCost : LIGHT_STEP;
 }
 
 class Compiler {
   readonly program: Instruction[] = [];
+  /** Counts the compiled nodes, because those that match nothing take time without adding instructions. */
+  visits = 0;
 
   emit(instruction: Instruction): number {
     if (this.program.length >= INSTRUCTIONS_MAX) throw new RegexFault("expression too large");
@@ -40,11 +60,12 @@ class Compiler {
 
   /** Appends the instructions for a node. They fall through to whatever is appended next. */
   node(node: RegexNode): void {
+    this.visits++;
     switch (node.kind) {
       case "empty":
         return;
       case "set":
-        this.emit({ kind: "set", test: node.test, next: this.here + 1 });
+        this.emit({ kind: "set", test: node.test, cost: node.cost, next: this.here + 1 });
         return;
       case "assert":
         this.emit({ kind: "assert", at: node.at, next: this.here + 1 });

@@ -4,7 +4,8 @@
  */
 export type RegexNode =
   | { readonly kind: "empty" }
-  | { readonly kind: "set"; readonly test: CharacterTest }
+  /** `cost` is the number of steps that one call of `test` counts as. */
+  | { readonly kind: "set"; readonly test: CharacterTest; readonly cost: number }
   | { readonly kind: "assert"; readonly at: Assertion }
   | { readonly kind: "sequence"; readonly items: readonly RegexNode[] }
   | { readonly kind: "either"; readonly items: readonly RegexNode[] }
@@ -76,6 +77,7 @@ class RegexParser {
   }
 
   private skip(text: string): boolean {
+    if (this.next !== text[0]) return false;
     const found = this.#points.slice(this.#at, this.#at + text.length).join("") === text;
     if (found) this.#at += text.length;
     return found;
@@ -110,7 +112,8 @@ class RegexParser {
       const lazy = this.skip("?");
       if (node === undefined) throw new RegexFault("missing argument to repetition operator");
       node = { kind: "repeat", inner: node, ...range, greedy: lazy === this.#flags.ungreedy };
-      if (!repeatsAtMost(node, REPEAT_MAX))
+      // The inner repetitions have been checked already, so only a count that multiplies them needs another walk.
+      if (copiesOf(range) > 1 && !repeatsAtMost(node, REPEAT_MAX))
         throw new RegexFault(`invalid repeat count: nested repetitions exceed ${REPEAT_MAX}`);
     }
     return node === undefined ? [] : [...atoms.slice(0, -1), node];
@@ -279,7 +282,9 @@ class RegexParser {
     this.#at += 1;
     const plain: CharacterTest = (code) => singles.has(code) || tests.some((test) => test(code));
     const folded = this.folded(plain);
-    return setOf(negated ? (code) => !folded(code) : folded);
+    // Four tests count as a step, and ignoring case repeats each test up to four times.
+    const cost = 1 + (this.#flags.ignoreCase ? tests.length : Math.floor(tests.length / 4));
+    return setOf(negated ? (code) => !folded(code) : folded, cost);
   }
 
   private bracketItem(singles: Set<number>): CharacterTest | undefined {
@@ -326,7 +331,7 @@ function repeatsAtMost(node: RegexNode, max: number): boolean {
     case "group":
       return repeatsAtMost(node.inner, max);
     case "repeat": {
-      const count = Math.max(1, node.max === Infinity ? node.min : node.max);
+      const count = copiesOf(node);
       return count <= max && repeatsAtMost(node.inner, Math.floor(max / count));
     }
     default:
@@ -334,8 +339,12 @@ function repeatsAtMost(node: RegexNode, max: number): boolean {
   }
 }
 
-function setOf(test: CharacterTest): RegexNode {
-  return { kind: "set", test };
+function copiesOf({ min, max }: { readonly min: number; readonly max: number }): number {
+  return Math.max(1, max === Infinity ? min : max);
+}
+
+function setOf(test: CharacterTest, cost = 1): RegexNode {
+  return { kind: "set", test, cost };
 }
 
 function literalTest(wanted: number, ignoreCase: boolean): CharacterTest {

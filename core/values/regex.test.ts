@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { orThrow } from "#core/base";
 import { compileRegex, type Regex } from "./mod.ts";
 
 function regex(pattern: string): Regex {
@@ -77,4 +78,21 @@ test("patterns that make backtracking engines hang take linear time", () => {
   expect(regex("(a*)*b").test(text)).toBe(false);
   expect(regex("(x+x+)+y").test("x".repeat(20_000))).toBe(false);
   expect(regex("(a|aa)+$").test(`${text}b`)).toBe(false);
+});
+
+test.each([
+  ["a large class", `(?i)(?:[${"\\pZ".repeat(2000)}]?){10}!`, 20_000],
+  ["many ranges", `(?:[${"b-c".repeat(2000)}]?){10}!`, 5_000],
+  ["many assertions", "(?:\\b|\\B){1000}!", 500],
+  ["many groups", `${"()".repeat(1000)}!`, 10_000],
+])("the cost of a pattern with %s is counted for each character", (_, pattern, stepsMin) => {
+  const costly = orThrow(compileRegex(pattern));
+  let steps = 0;
+  costly.findAll("aa", 1, (work) => (steps += work));
+  expect(costly.size).toBeGreaterThan(stepsMin);
+  expect(steps).toBeGreaterThan(2 * stepsMin);
+});
+
+test("the size of a pattern includes the work of compiling parts that match nothing", () => {
+  expect(orThrow(compileRegex(`(?:${"a{0}".repeat(400)}){1000}`)).size).toBeGreaterThan(100_000);
 });

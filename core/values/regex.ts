@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import { compileProgram, type Instruction } from "./regex-program.ts";
+import { compileProgram, costOf, type Instruction, type Program } from "./regex-program.ts";
 import { type Assertion, isWordCharacter, parseRegex, RegexFault } from "./regex-syntax.ts";
 
 /**
@@ -19,13 +19,15 @@ export interface ReplacementMeter {
 type Piece = string | number;
 
 const PATTERN_MAX = 10_000;
+/** Allocating room for this many positions of a program counts as one step. */
+const PLACES_PER_STEP = 32;
 
 /** Compiles a pattern in RE2's syntax. The failure says what is wrong with the pattern. */
 export function compileRegex(pattern: string): Result<Regex> {
   if (pattern.length > PATTERN_MAX) return err("invalid", `a pattern has at most ${PATTERN_MAX} characters`);
   try {
     const { root, groupNames } = parseRegex(pattern);
-    return ok(new Regex(pattern, compileProgram(root), groupNames));
+    return ok(new Regex(pattern, compileProgram(root, groupNames.length), groupNames));
   } catch (error) {
     if (error instanceof RegexFault) return err("invalid", `error parsing regexp: ${error.message}`);
     throw error;
@@ -44,17 +46,17 @@ export function escapeRegex(text: string): string {
 export class Regex {
   readonly pattern: string;
   readonly groupNames: readonly (string | undefined)[];
-  readonly #program: readonly Instruction[];
+  readonly #program: Program;
 
-  constructor(pattern: string, program: readonly Instruction[], groupNames: readonly (string | undefined)[]) {
+  constructor(pattern: string, program: Program, groupNames: readonly (string | undefined)[]) {
     this.pattern = pattern;
     this.groupNames = groupNames;
     this.#program = program;
   }
 
-  /** Returns the length of the compiled program, which limits the work for each character of text. */
+  /** Returns a limit on the work for each character of text. */
   get size(): number {
-    return this.#program.length;
+    return this.#program.size;
   }
 
   /** Whether the pattern matches anywhere in the text. */
@@ -176,21 +178,24 @@ class Threads {
 /** Runs a program over a string and advances all paths in lockstep (https://swtch.com/~rsc/regexp/regexp2.html). */
 class Machine {
   readonly #program: readonly Instruction[];
+  readonly #saveCost: number;
   readonly #text: string;
   #current: Threads;
   #next: Threads;
   /** Counts the steps of all paths. */
-  #work = 0;
+  #work: number;
 
-  constructor(program: readonly Instruction[], text: string) {
-    this.#program = program;
+  constructor({ instructions, saveCost }: Program, text: string) {
+    this.#program = instructions;
+    this.#saveCost = saveCost;
     this.#text = text;
-    this.#current = new Threads(program.length);
-    this.#next = new Threads(program.length);
+    this.#current = new Threads(instructions.length);
+    this.#next = new Threads(instructions.length);
+    this.#work = instructions.length / PLACES_PER_STEP;
   }
 
   takeWork(): number {
-    const work = this.#work;
+    const work = Math.ceil(this.#work);
     this.#work = 0;
     return work;
   }
@@ -201,7 +206,7 @@ class Machine {
     for (let at = from; ; ) {
       if (best === undefined) this.follow(this.#current, 0, at, []);
       if (this.#current.size === 0 && best !== undefined) return best;
-      this.#work += 1 + this.#current.size;
+      this.#work += 1;
       const code = at < this.#text.length ? (this.#text.codePointAt(at) as number) : -1;
       const width = code > 0xffff ? 2 : 1;
       best = this.step(at, code, width) ?? best;
@@ -237,6 +242,7 @@ class Machine {
       const [place, held] = top;
       if (place < 0 || !threads.visit(place)) continue;
       const instruction = this.#program[place] as Instruction;
+      this.#work += costOf(instruction, this.#saveCost);
       switch (instruction.kind) {
         case "fork":
           waiting.push([instruction.other, held], [instruction.next, held]);
