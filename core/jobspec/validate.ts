@@ -7,6 +7,7 @@ import type { StoreOptions } from "./stored-job.ts";
 import { storedJob } from "./stored-job.ts";
 import { ambiguousNative, connectGroupProblems, exposeProblems } from "./validate-connect.ts";
 import { jobProblems } from "./validate-job.ts";
+import { sizeProblems } from "./validate-size.ts";
 import { jobWarnings, warningText } from "./warnings.ts";
 
 /** The facts about the region that validation needs. Without an `…Exists` function, any name is assumed to exist. */
@@ -51,6 +52,7 @@ export function validateJob(draft: JobDraft, options: ValidateOptions): JobValid
     ...nameProblems(job),
     ...jobProblems(job),
     ...limitProblems(job, options),
+    ...sizeProblems(job),
     ...multiregionProblems(draft),
     ...featureProblems(job),
   ];

@@ -1,0 +1,52 @@
+import type { Job, Task, TaskGroup } from "#core/model";
+import { type Problems, quoted, when } from "./problems.ts";
+
+/** The maximum number of tasks in a group. A node stores and reports all of them whenever one changes. */
+const TASKS_PER_GROUP_MAX = 128;
+/** The maximum number of environment variables that a job gives to one task. A node builds them in one step. */
+const VARIABLES_PER_TASK_MAX = 10_000;
+/** The maximum product of a group's tasks and upstreams. A node resolves every upstream for every task. */
+const TASK_UPSTREAMS_MAX = 5_000;
+/** The maximum product of a group's tasks and the size of its services, which a node resolves when any task starts. */
+const TASK_SERVICE_CHARACTERS_MAX = 16_000_000;
+
+/** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
+export function sizeProblems(job: Job): Problems {
+  const { metaOptional, metaRequired } = job.parameterizedJob ?? {};
+  const jobKeys = new Set([...Object.keys(job.meta ?? {}), ...(metaOptional ?? []), ...(metaRequired ?? [])]).size;
+  return (job.taskGroups ?? []).flatMap((group) => groupSizeProblems(group, jobKeys));
+}
+
+function groupSizeProblems(group: TaskGroup, jobKeys: number): Problems {
+  const tasks = group.tasks ?? [];
+  const networks = [group, ...tasks.map(({ resources }) => resources)].flatMap((owner) => owner?.networks ?? []);
+  const ports = networks.flatMap((each) => [...(each.reservedPorts ?? []), ...(each.dynamicPorts ?? [])]).length;
+  const upstreams = (group.services ?? []).flatMap(({ connect }) => connect?.sidecarService?.proxy?.upstreams ?? []);
+  const shared = 2 * (jobKeys + keyCount(group.meta)) + 10 * ports + 3 * upstreams.length;
+  const variablesOf = (task: Task): number => shared + 2 * keyCount(task.meta) + keyCount(task.env);
+  const variables = tasks.reduce((most, task) => Math.max(most, variablesOf(task)), 0);
+  const serviceCharacters = JSON.stringify([group, ...tasks].flatMap(({ services }) => services ?? [])).length;
+  const subject = `Task group ${quoted(group.name)}`;
+  return when(
+    [
+      tasks.length > TASKS_PER_GROUP_MAX,
+      `${subject} may have at most ${TASKS_PER_GROUP_MAX} tasks, but has ${tasks.length}; split the group`,
+    ],
+    [
+      variables > VARIABLES_PER_TASK_MAX,
+      `${subject} may give a task at most ${VARIABLES_PER_TASK_MAX} environment variables, but gives ${variables} (1 for each env entry, 2 for each meta key, 3 for each upstream and 10 for each port); pass large data in files`,
+    ],
+    [
+      tasks.length * upstreams.length > TASK_UPSTREAMS_MAX,
+      `${subject} has ${tasks.length} tasks and ${upstreams.length} upstreams, but their product may be at most ${TASK_UPSTREAMS_MAX}; split the group`,
+    ],
+    [
+      tasks.length * serviceCharacters > TASK_SERVICE_CHARACTERS_MAX,
+      `${subject} has ${tasks.length} tasks and ${serviceCharacters} characters of services as JSON, but their product may be at most ${TASK_SERVICE_CHARACTERS_MAX}; split the group, or remove tags and checks`,
+    ],
+  );
+}
+
+function keyCount(map: object | null): number {
+  return Object.keys(map ?? {}).length;
+}
