@@ -53,6 +53,8 @@ export interface AllocEnvironment {
   readonly volumes: NodeVolumes;
   readonly outages: Outages;
   readonly ordersCheck: OrdersCheck;
+  /** Resolves when the allocation may take its next costly step. */
+  readonly turn: (allocId: string) => Promise<void>;
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;

@@ -8,3 +8,4 @@ export { Ages } from "./ages.ts";
 export { knownHealth } from "./known-health.ts";
 export { NamedTimers } from "./named-timers.ts";
 export type { ProxyRequest, ServeProxy } from "./proxy-contract.ts";
+export { allocTurns } from "./turns.ts";

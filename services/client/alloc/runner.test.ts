@@ -58,6 +58,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob(), b
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
     ordersCheck: { isDue: false, run: () => Promise.resolve() },
+    turn: () => Promise.resolve(),
     prober: new Prober(time, time),
     volumes: new NodeVolumes({
       config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },

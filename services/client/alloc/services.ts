@@ -13,7 +13,7 @@ import {
 import type { AllocMachine, ChecksHealth } from "#core/runner";
 import { empty } from "#core/schema";
 import type { TaskAddress } from "#client/driver/contract";
-import { interpolate, type Scope } from "#client/task";
+import { forgetInserted, interpolate, type Scope } from "#client/task";
 import { AllocChecks } from "./checks.ts";
 import { type ConsulHooks, ConsulServices } from "./consul-services.ts";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
@@ -42,6 +42,7 @@ export class AllocServices {
    * checks then count as passing until they fail.
    */
   #isTrusted: boolean;
+  #scopes: { readonly inputs: readonly unknown[]; readonly byOwner: Map<string | undefined, Scope> } | undefined;
   #found: Found | undefined;
   #network: AllocNetworkStatus | undefined;
 
@@ -121,15 +122,27 @@ export class AllocServices {
     return { ...serving, tasks: serving.tasks.filter((task) => !unready.includes(task)) };
   }
 
+  /** Keeps the scopes while their inputs stay the same. Otherwise each task that starts would rebuild all of them. */
+  #scopesFor({ allocation }: GroupInJob): Map<string | undefined, Scope> {
+    const { node, networks } = this.#environment;
+    const inputs = [allocation, node(), JSON.stringify(networks.statusOf(allocation.id))];
+    if (!this.#scopes?.inputs.every((input, index) => input === inputs[index]))
+      this.#scopes = { inputs, byOwner: new Map() };
+    for (const scope of this.#scopes.byOwner.values()) forgetInserted(scope);
+    return this.#scopes.byOwner;
+  }
+
   #find(
     of: GroupInJob,
     serving: Serving,
     driverAddresses: DriverAddresses,
   ): Result<{ offered: OfferedService[]; checks: Check[]; inConsul: WorkloadService[] }> {
-    const scopes = new Map<string | undefined, Scope>();
+    const scopes = this.#scopesFor(of);
     const scopeFor = (owner: string | undefined): Scope => {
+      const known = scopes.get(owner);
+      if (known) return known;
       const task = (of.group.tasks ?? []).find(({ name }) => name === owner) ?? empty(Task);
-      const scope = scopes.get(owner) ?? scopeOf({ ...of, task }, this.#environment);
+      const scope = scopeOf({ ...of, task }, this.#environment);
       scopes.set(owner, scope);
       return scope;
     };

@@ -244,6 +244,12 @@ export class TaskRunner implements TaskControl {
     const refusal = validate(this.#inJob(), this.#host.environment);
     if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
     const prepared = await this.#runHooks();
+    const { ordersCheck, turn } = this.#host.environment;
+    // The start happens in this turn, because it must not yield after its own check of the orders. A check that is
+    // already due comes first, because all tasks that wait for it would otherwise start at once.
+    const willStart = prepared.ok && !this.#ending.signal.aborted;
+    if (willStart && ordersCheck.isDue && this.#needsOrders(this.#machine.run + 1)) await ordersCheck.run();
+    await turn(this.#allocId);
     if (!prepared.ok && !this.#machine.isEnding) {
       const { message, event = events.setupFailure(message), recoverable = false } = prepared.failure;
       return this.#waitsForNode(message) ? this.#feed({ kind: "postponed", event }) : this.#refuse(event, recoverable);
@@ -378,6 +384,7 @@ export class TaskRunner implements TaskControl {
   async #recover(run: number, isRepeated: boolean): Promise<void> {
     const watch = this.#watch(run);
     const recovered = await this.driver.recover(this.runId(run), watch);
+    await this.#host.environment.turn(this.#allocId);
     if (watch.hasExited || this.#isDetached) return;
     if (recovered.ok) this.#recovered();
     else if (recovered.failure.code === "not_found") this.#notRecovered(recovered.failure.message);

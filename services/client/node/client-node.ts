@@ -5,7 +5,7 @@ import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, 
 import { withConsulFacts } from "#core/consul";
 import { type Node, withOutages } from "#core/model";
 import type { DiagnosisRequest, NodeAnswer } from "#core/rpc";
-import { type AllocEnvironment, AllocStore } from "#client/alloc";
+import { type AllocEnvironment, AllocStore, allocTurns } from "#client/alloc";
 import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { AgentConsul } from "#client/consul";
@@ -383,6 +383,7 @@ export class ClientNode {
       consul: this.#options.consul,
       outages: this.#options.outages,
       ordersCheck: this.#watch,
+      turn: allocTurns(),
       prober: new Prober(timers, clock),
       volumes: this.volumes,
       networks: this.#networks,

@@ -71,16 +71,42 @@ type Env = Record<string, string>;
  * inherited variables, the `NOMAD_*` variables, and the `env` block of the job.
  */
 export function taskScope(context: TaskContext): Scope {
+  const { secrets, hookEnv = {} } = context;
   const node = nodeValues(context.node, context.region);
-  const own = { node, env: ownVariables(context) };
+  const ownLayers = ownVariables(context);
+  const own = layeredScope({ node }, ownLayers);
   const ofMesh = connectVariables({ ...context, text: (written) => interpolate(written, own) });
-  const base: Env = { ...context.hostEnv, ...own.env, ...ofMesh, ...context.hookEnv };
-  const scope = { node, env: base, secrets: context.secrets };
+  const base = [context.hostEnv, ...ownLayers, ofMesh, hookEnv];
+  const scope = layeredScope({ node, secrets }, base);
   const added = Object.entries(context.task.env ?? {}).map(([key, value]) => [
     interpolate(key, scope),
     interpolate(value, scope),
   ]);
-  return { ...scope, env: { ...base, ...(Object.fromEntries(added) as Env), ...context.hookEnv } };
+  return layeredScope({ node, secrets }, [...base, Object.fromEntries(added) as Env, hookEnv]);
+}
+
+/** Later layers take precedence. They are merged only on demand, because most callers look up just a few names. */
+function layeredScope(others: Pick<Scope, "node" | "secrets">, layers: readonly Env[]): Scope {
+  let merged: Env | undefined;
+  return {
+    ...others,
+    variable: (name) => layers.findLast((layer) => Object.hasOwn(layer, name))?.[name],
+    get env() {
+      return (merged ??= Object.fromEntries(layers.flatMap((layer) => Object.entries(layer))));
+    },
+  };
+}
+
+const sharedLayers = new WeakMap<object, { readonly variant: string; readonly env: Env }>();
+
+/** Builds the variables of `source` once for all tasks. `variant` stands for anything else that they depend on. */
+function sharedLayer(source: object | null | undefined, build: () => Env, variant = ""): Env {
+  if (!source) return {};
+  const known = sharedLayers.get(source);
+  if (known?.variant === variant) return known.env;
+  const env = build();
+  sharedLayers.set(source, { variant, env });
+  return env;
 }
 
 /** Returns the names of variables that `/bin/sh` does not pass on, because they are not identifiers. */
@@ -102,13 +128,20 @@ export function nodeValues(node: Node, region: string): Readonly<Record<string, 
   return values;
 }
 
-function ownVariables(context: TaskContext): Env {
+function ownVariables(context: TaskContext): Env[] {
+  const { allocation, network } = context;
+  const ports = (): Env => ({ ...portVariables(context), ...otherTasksVariables(allocation) });
+  return [
+    identityVariables(context),
+    resourceVariables(context),
+    sharedLayer(allocation.allocatedResources, ports, JSON.stringify(network)),
+    ...metaLayers(context),
+    pathVariables(context),
+  ];
+}
+
+function pathVariables(context: TaskContext): Env {
   return {
-    ...identityVariables(context),
-    ...resourceVariables(context),
-    ...portVariables(context),
-    ...otherTasksVariables(context.allocation),
-    ...metaVariables(context),
     NOMAD_ALLOC_DIR: context.directories.alloc,
     NOMAD_TASK_DIR: context.directories.task,
     NOMAD_SECRETS_DIR: context.directories.secrets,
@@ -225,10 +258,17 @@ function otherTasksVariables(allocation: Allocation): Env {
  * The variables for the metadata of the job, the group and the task. The task takes precedence over the group, and the
  * group over the job. Each key appears as it was written and in capitals.
  */
-function metaVariables({ job, group, task }: TaskContext): Env {
-  const optional = Object.fromEntries((job.parameterizedJob?.metaOptional ?? []).map((key) => [key, ""]));
+function metaLayers({ job, group, task }: TaskContext): Env[] {
+  const optional = job.parameterizedJob?.metaOptional;
+  return [
+    sharedLayer(optional, () => metaVariables((optional ?? []).map((key) => [key, ""]))),
+    ...[job, group, task].map(({ meta }) => sharedLayer(meta, () => metaVariables(Object.entries(meta ?? {})))),
+  ];
+}
+
+function metaVariables(entries: readonly (readonly [string, string])[]): Env {
   const env: Env = {};
-  for (const [key, value] of Object.entries({ ...optional, ...job.meta, ...group.meta, ...task.meta })) {
+  for (const [key, value] of entries) {
     env[`NOMAD_META_${sanitized(key).toUpperCase()}`] = value;
     env[`NOMAD_META_${sanitized(key)}`] = value;
   }

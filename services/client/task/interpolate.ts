@@ -5,6 +5,8 @@ export interface Scope {
   /** The values by their full names, such as `node.unique.id`, `attr.cpu.arch` or `meta.rack`. */
   readonly node: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string>>;
+  /** Looks up one name of `env`, for a scope whose whole environment is costly to build. */
+  readonly variable?: (name: string) => string | undefined;
   /** The items of each `secret` block, by the name of the block. */
   readonly secrets?: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
@@ -42,12 +44,21 @@ export function interpolate(text: string, scope: Scope): string {
   });
 }
 
+/** Resets the limit on inserted text, for a caller that discards its earlier results and interpolates again. */
+export function forgetInserted(scope: Scope): void {
+  insertedLengths.delete(scope);
+}
+
 function resolve(name: string, scope: Scope): string | undefined {
   const inBrackets = ENV_INDEX.exec(name)?.[1];
   const index = inBrackets !== undefined && QUOTED.exec(inBrackets.trim());
-  if (index) return ownMember(scope.env, index[1] as string) ?? "";
+  if (index) return variableOf(index[1] as string, scope) ?? "";
   if (/^(node|attr|meta)\./.test(name)) return scope.node[name] ?? "";
-  return secretItem(name, scope) ?? ownMember(scope.env, name);
+  return secretItem(name, scope) ?? variableOf(name, scope);
+}
+
+function variableOf(name: string, scope: Scope): string | undefined {
+  return scope.variable ? scope.variable(name) : ownMember(scope.env, name);
 }
 
 /**

@@ -20,7 +20,7 @@ export {
 export { allocationIndex, droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
 export { removeTree } from "./remove-tree.ts";
 export { syncTree } from "./sync-tree.ts";
-export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
+export { forgetInserted, interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";
 export { writePayload } from "./payload.ts";
 export { openApiSocket, openTaskSocket, socketPathOf } from "./api-socket.ts";

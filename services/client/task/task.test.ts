@@ -61,6 +61,16 @@ function scopeOf(task: Task, changeJob: Partial<Job> = {}, hostEnv: Record<strin
 }
 
 describe("environment", () => {
+  test("the metadata of a job is read once for all its tasks", () => {
+    let reads = 0;
+    const meta = {
+      get key() {
+        return String(++reads);
+      },
+    };
+    for (const name of ["one", "two"]) expect(scopeOf(shellTask(name, ""), { meta }).env["NOMAD_META_key"]).toBe("1");
+  });
+
   test("tasks have variables for their identity, resources and directories", () => {
     expect(scopeOf(shellTask("main", "")).env).toMatchObject({
       NOMAD_ALLOC_ID: ID,

@@ -3,6 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { err, type Logger, ok } from "#core/base";
+import type { AllocEnvironment } from "../contract.ts";
+import { allocTurns } from "../turns.ts";
 import type { Hook } from "./contract.ts";
 import { ABORTED, HookRunner } from "./hook-runner.ts";
 import { HookJournal } from "./journal.ts";
@@ -113,4 +115,13 @@ test("an allocation's hooks run once for all tasks, and are aborted only when th
     await results[at];
     expect(signals.map(({ aborted }) => aborted)).toEqual([at === 1]);
   }
+});
+
+test("the event loop turns between hooks that never wait", async () => {
+  const hooks = [hook("a"), hook("b")];
+  const environment = { turn: allocTurns() } as AllocEnvironment;
+  const runner = new HookRunner({ alloc: hooks, task: [] }, journal(), { allocId: "id", logger, environment });
+  setImmediate(() => log.push("heartbeat"));
+  await runner.run(hooks, "", contextOf);
+  expect(log).toEqual(["+a", "heartbeat", "+b"]);
 });

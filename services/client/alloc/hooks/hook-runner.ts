@@ -57,6 +57,7 @@ export class HookRunner {
   ): Promise<HookResult> {
     for (const { name } of task === "" ? [] : hooks) this.#unstored.delete(textOf({ hook: name, task }));
     for (const hook of hooks) {
+      await this.#context.environment?.turn(this.#context.allocId);
       const context = contextOf();
       if (context.signal.aborted) return ABORTED;
       const result = await this.#runOne(hook, { hook: hook.name, task }, context).catch((thrown: unknown) =>

@@ -122,6 +122,8 @@ class TemplateSession {
   async #prepare(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<Result<TaskTemplates>> {
     const context = this.#context;
     const scope = context.scope();
+    // This is built during the task's turn, because all tasks that wait for the template engine continue at once.
+    const environment = { ...scope.node, ...scope.env };
     return (await context.environment.templates()).prepare(accessOf(context), {
       templates: (context.task.templates ?? []).map((block) => ({
         ...block,
@@ -132,7 +134,7 @@ class TemplateSession {
       sharedDirectory: context.places.shared,
       isIsolated: context.driver.capabilities.filesystem !== "none",
       owner: context.owner(),
-      environment: { ...scope.node, ...scope.env },
+      environment,
       secrets: secretsOf(scope),
       earlier,
       isRunning,

@@ -46,8 +46,9 @@ export const mountVolumes: TaskHook = {
         `driver ${task.driver} cannot mount volumes; remove the volume_mount block, or use exec, java, docker or podman`,
       );
     const mounts: TaskMount[] = [];
+    const scope = context.scope();
     for (const wanted of task.volumeMounts ?? []) {
-      const mount = await mountOf(context, wanted);
+      const mount = await mountOf(context, { ...wanted, destination: interpolate(wanted.destination, scope) });
       if (!mount.ok) return hookFailure(mount.failure);
       mounts.push(mount.value);
     }
@@ -59,7 +60,7 @@ async function mountOf(context: TaskContext, wanted: VolumeMount): Promise<Resul
   const subject = `the mount of volume ${JSON.stringify(wanted.volume)}`;
   const request = ownMember(context.group.volumes ?? {}, wanted.volume);
   if (!request) return err("bad_request", `${subject} has no volume block in its group`);
-  const taskPath = posix.resolve("/", interpolate(wanted.destination, context.scope()));
+  const taskPath = posix.resolve("/", wanted.destination);
   if (taskPath === "/") return err("bad_request", `${subject} needs a destination other than /`);
   const volume = await findVolume(context, request);
   if (!volume.ok) return volume;
