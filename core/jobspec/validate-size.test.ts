@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { type Job, ParameterizedJobConfig, Service, type TaskGroup } from "#core/model";
+import {
+  ConsulConnect,
+  ConsulProxy,
+  ConsulSidecarService,
+  ConsulUpstream,
+  type Job,
+  ParameterizedJobConfig,
+  Service,
+  type TaskGroup,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { sampleGroup, sampleJob, sampleTask } from "#test/models";
 import { sizeProblems } from "./validate-size.ts";
@@ -19,6 +28,14 @@ test("the metadata that a dispatch may add counts towards the variables of a tas
   const parameterizedJob = empty(ParameterizedJobConfig, { metaRequired: names(1_001) });
   expect(problems({ meta })).toBe("");
   expect(problems({ meta }, { parameterizedJob })).toContain("at most 10000 environment variables");
+});
+
+test("the product of tasks and upstreams is limited", () => {
+  const proxy = empty(ConsulProxy, { upstreams: names(100).map(() => empty(ConsulUpstream)) });
+  const connect = empty(ConsulConnect, { sidecarService: empty(ConsulSidecarService, { proxy }) });
+  const services = [empty(Service, { connect })];
+  expect(problems({ services, tasks: tasks(50) })).toBe("");
+  expect(problems({ services, tasks: tasks(51) })).toContain("51 tasks and 100 upstreams");
 });
 
 test("large services are refused only in a group with many tasks", () => {
