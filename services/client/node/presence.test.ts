@@ -169,3 +169,13 @@ test("a node that is stopping sends nothing more", async () => {
   await time.pass(60_000);
   expect(calls).toHaveLength(before);
 });
+
+test("a node with stop_on_client_after tries to reach the servers at least ten times within that limit", async () => {
+  limitMs = 30_000;
+  answers = Array.from({ length: 100 }, () => err("unavailable", "away"));
+  presence.start();
+  await time.pass(30_000);
+  calls = [];
+  await time.pass(30_000);
+  expect(calls.length).toBeGreaterThanOrEqual(10);
+});

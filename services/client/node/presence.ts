@@ -187,7 +187,9 @@ export class Presence {
     const what = this.#isRegistered ? "heartbeat" : "registration";
     this.#options.logger.log("warn", `${what} failed: ${message}`, hint === undefined ? {} : { hint });
     this.#startOver();
-    const backoffMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures++, REGISTER_RETRY_MS);
+    // A long pause could let `stop_on_client_after` expire although the servers are back.
+    const longestMs = Math.min(REGISTER_RETRY_MS, (this.#options.silenceLimitMs() ?? Infinity) / 10);
+    const backoffMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures++, longestMs);
     this.#soon(backoffMs / 2 + this.#options.random.below(Math.ceil(backoffMs / 2) + 1));
   }
 
