@@ -172,10 +172,11 @@ export class AllocRunner {
     return this.#group.disconnect?.stopOnClientAfterNs ?? null;
   }
 
-  /** Starts a new allocation. */
-  begin(): void {
+  /** Starts a new allocation, and adds `notice` to the events of its tasks. */
+  begin(notice?: EventDraft): void {
     this.#duration.begin();
     this.#transition(() => this.#machine.begin(this.#nowMs));
+    if (notice) for (const name of this.#tasks.keys()) this.#feed(name, { kind: "note", event: notice });
   }
 
   /**

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { err, failureOf, type Logger, ok, type Result } from "#core/base";
+import { err, type Failure, failureOf, type Logger, meansNodeTrouble, ok, type Result } from "#core/base";
 import { type Allocation, type ClientStatus, hasEnded, hasStickyDisk, isBatchJob } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
-import type { AllocSnapshot } from "#core/runner";
+import { type AllocSnapshot, events } from "#core/runner";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
@@ -10,11 +10,14 @@ import { sleep } from "#client/waiting";
 import { desiredStateKey } from "./desired-state.ts";
 import { isOfEarlierNode, onThisNode, stopEarlierNode } from "./earlier-node.ts";
 import { groupIn, isInTheWayOf, needsNodeAlone } from "./occupancy.ts";
+import { Predecessors } from "./predecessors.ts";
 import type { RegionMemory } from "./region-memory.ts";
 import { stopUnlisted } from "./unlisted.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
 const MOVE_RETRY_MS = 1_000;
+/** Other faults of the node get this many retries, so that a broken disk does not hold an allocation for ever. */
+const MOVE_RETRIES_MAX = 120;
 /** The maximum time that one turn of the event loop spends on accepting allocations. */
 const SLICE_MS = 20;
 
@@ -39,6 +42,7 @@ export class Allocations {
   readonly #options: AllocationsOptions;
   readonly #logger: Logger;
   readonly #runners = new Map<string, AllocRunner>();
+  readonly #predecessors = new Predecessors(this.#runners);
   /**
    * New allocations that wait for a replaced or evicted allocation to release its resources, by that allocation's id.
    */
@@ -178,6 +182,7 @@ export class Allocations {
   async #apply(batch: AllocationBatch): Promise<void> {
     const { clock, timers } = this.#options.environment;
     let endMs = clock.monotonicMs() + SLICE_MS;
+    this.#predecessors.note(batch);
     // Stops come first, so that a new allocation knows which ones it has to wait for.
     const rank = ({ desiredStatus }: Allocation): number => Number(desiredStatus === "run");
     for (const allocation of batch.changed.toSorted((one, other) => rank(one) - rank(other))) {
@@ -344,30 +349,11 @@ export class Allocations {
   /** Begins a new allocation as soon as the allocations whose place it takes have ended. */
   #begin(runner: AllocRunner): void {
     if (!runner.isWanted) return runner.stop(true);
-    const occupant = this.#occupantOf(runner.allocation) ?? this.#unnamedOccupantOf(runner.allocation);
+    const occupant = this.#predecessors.occupantOf(runner.allocation) ?? this.#unnamedOccupantOf(runner.allocation);
     if (occupant) return this.#wait(occupant, runner);
-    const previous = this.#dataSourceOf(runner.allocation);
-    if (previous) this.#replace(previous, runner, false);
+    const previous = this.#predecessors.dataSourceOf(runner.allocation);
+    if (previous) this.#replace(previous, runner, 0);
     else runner.begin();
-  }
-
-  /** Finds the predecessor that has the data. One that was stopped before it began has never received it. */
-  #dataSourceOf({ previousAllocation }: Allocation): AllocRunner | undefined {
-    const previous = this.#runners.get(previousAllocation);
-    return previous?.hasBegun === false ? (this.#dataSourceOf(previous.allocation) ?? previous) : previous;
-  }
-
-  /**
-   * Finds an allocation that must end before this one can start. The search is recursive, because a predecessor may
-   * have been stopped while it was itself still waiting for another allocation.
-   */
-  #occupantOf({ previousAllocation, preemptedAllocations }: Allocation): AllocRunner | undefined {
-    for (const id of [previousAllocation, ...(preemptedAllocations ?? [])]) {
-      const runner = this.#runners.get(id);
-      const occupant = runner?.isDone === false ? runner : runner && this.#occupantOf(runner.allocation);
-      if (occupant) return occupant;
-    }
-    return undefined;
   }
 
   /**
@@ -386,16 +372,19 @@ export class Allocations {
    * Begins a replacement with the data of the previous allocation. While the disk is full, the replacement waits, because
    * it would otherwise begin without the data.
    */
-  #replace(previous: AllocRunner, next: AllocRunner, isRepeated: boolean): void {
+  #replace(previous: AllocRunner, next: AllocRunner, failures: number): void {
     const moved = this.#moveData(previous, next);
     if (moved.ok) return next.begin();
     const isFull = isDiskFull(moved.failure);
-    if (!isRepeated)
+    if (failures === 0)
       this.#logger.log("error", moved.failure.message, isFull ? { hint: "free space on that disk" } : {});
-    if (!isFull) return next.begin();
+    if (!isFull && !(mayPass(moved.failure) && failures < MOVE_RETRIES_MAX)) {
+      const message = `Starting without the data of the previous allocation: ${moved.failure.message}`;
+      return next.begin(events.setup(message));
+    }
     this.#wait(previous, next);
     this.#options.environment.timers.after(MOVE_RETRY_MS, () => {
-      if (!this.#isDetached) this.#beginFollowers(previous, true);
+      if (!this.#isDetached) this.#beginFollowers(previous, failures + 1);
     });
   }
 
@@ -411,12 +400,12 @@ export class Allocations {
    * Begins the allocations that have waited for the end of this one, and deletes this one if the servers have removed
    * it.
    */
-  #beginFollowers(ended: AllocRunner, isRepeated: boolean): void {
+  #beginFollowers(ended: AllocRunner, failures: number): void {
     const { id } = ended.allocation;
     const followers = this.#waiting.get(id) ?? [];
     this.#waiting.delete(id);
     for (const follower of followers.filter(({ isStopping }) => !isStopping)) {
-      if (isRepeated) this.#replace(ended, follower, true);
+      if (failures > 0) this.#replace(ended, follower, failures);
       else this.#begin(follower);
     }
     if (this.#unwanted.has(id)) queueMicrotask(() => void this.destroy(id));
@@ -447,7 +436,7 @@ export class Allocations {
     if (group && hasStickyDisk(group)) this.#options.environment.disks.hold(id);
     this.#ended.set(id, this.#options.environment.clock.nowMs());
     const ended = this.#runners.get(id);
-    if (ended) this.#beginFollowers(ended, false);
+    if (ended) this.#beginFollowers(ended, 0);
     if (this.#arePluginsLeft) queueMicrotask(() => this.stopAll());
   }
 
@@ -479,6 +468,11 @@ function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Al
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
+}
+
+function mayPass({ cause }: Failure): boolean {
+  const code = (cause as NodeJS.ErrnoException | undefined)?.code ?? "";
+  return code === "EROFS" || meansNodeTrouble(code);
 }
 
 /** Whether an allocation has yet to begin. One that waits has stored progress if the servers have changed it. */

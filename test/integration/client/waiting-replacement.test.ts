@@ -1,7 +1,8 @@
 /** These tests disturb a replacement while it waits for its predecessor on the same node. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Allocation } from "#core/model";
 import type { ClientConfig, ClientNode } from "#client/node";
 import {
@@ -87,4 +88,30 @@ test("garbage collection spares a sticky disk until the servers release it", asy
   servers.place(plain);
   await eventually("a later allocation may be removed", () => client.allocations.endedIds.includes(plain.id));
   expect(client.allocations.endedIds).toEqual([plain.id]);
+});
+
+test("the data of a sticky disk passes over a replacement that was lost before the node received it", async () => {
+  const stopped = { desiredStatus: "stop", clientStatus: "lost" } as const;
+  const third = allocationOf(newId(3), reader, { previousAllocation: second.id, ...stopped });
+  const fourth = allocationOf(newId(4), reader, { previousAllocation: third.id });
+  servers.place({ ...second, ...stopped }, third);
+  servers.place(fourth);
+  await eventually("the fourth has arrived", () => client.allocations.get(fourth.id));
+  expect(await dataSeenBy(fourth)).toBe("kept\n");
+});
+
+test.each(["EMFILE", "EROFS"])("the data of a sticky disk is moved after a passing %s", async (code) => {
+  const { renameSync } = fs;
+  const restore = (): void => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  };
+  const spy = vi.spyOn(fs, "renameSync").mockImplementation((from, to) => {
+    if (from !== inFirst("local")) return renameSync(from, to);
+    restore();
+    throw Object.assign(new Error(code), { code });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(restore);
+  expect(await dataSeenBy(second)).toBe("kept\n");
 });
