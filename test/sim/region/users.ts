@@ -1,6 +1,7 @@
 import { ok, orThrow, Prng } from "#core/base";
-import { Namespace } from "#core/model";
+import { type Job, Namespace } from "#core/model";
 import { empty } from "#core/schema";
+import type { Store } from "#core/store";
 import type { Submitter } from "#server/jobs";
 import { Violation } from "../raft/ledger.ts";
 import { batchJob, behaviourOf, lastingJob, lastingJobs, periodicJob } from "./jobs.ts";
@@ -72,7 +73,7 @@ export class Users {
     if (requests.unanswered > 0) return;
     for (const id of lastingJobs) {
       const job = history.store.job("default", id);
-      if (job && !job.stop && behaviourOf(job) === "never-start")
+      if (job && !job.stop && isBroken(history.store, job))
         void this.#send("repair", this.#register(lastingJob(id, this.#random, false)));
     }
   }
@@ -128,4 +129,15 @@ export class Users {
     if (answer.ok) world.count("answered requests");
     return answer.ok ? answer.value : undefined;
   }
+}
+
+/** Whether the tasks of a job never start, or a failed rollout has left instances of such a version in place. */
+function isBroken(store: Store, job: Job): boolean {
+  if (behaviourOf(job) === "never-start") return true;
+  const rollout = store.latestDeployment(job.namespace, job.id);
+  if (rollout?.status !== "failed" || rollout.jobVersion !== job.version) return false;
+  const { allocations } = store;
+  return allocations
+    .ofJob(job.namespace, job.id)
+    .some((slot) => allocations.isLiveAt(slot) && behaviourOf(allocations.jobAt(slot)) === "never-start");
 }
