@@ -13,7 +13,7 @@ const canSplice = spawnSync("python3", ["-c", "from os import splice"]).status =
 const test = anywhere.runIf(canSplice && process.getuid?.() === 0);
 
 /** `lock` returns once a thread holds the lock. The loop leaves the supervisor no time to empty the pipe before. */
-const PRELUDE = `import os, socket, threading, time
+const PRELUDE = `import os, signal, socket, threading, time
 a, b = socket.socketpair()
 def relay(pipe):
   while True: os.splice(a.fileno(), pipe, 1)
@@ -80,7 +80,9 @@ test("a task that locks its pipe now and then is named, keeps running, and can b
 
 test("a task that locks its pipe again and again is killed, and one that uses a pipe of its own is not", async () => {
   await start("innocent", "lock(os.pipe()[1])");
-  await start("relay", "lock(1)\nwhile True: b.send(b'x'); time.sleep(0.05)");
+  // New data releases the lock, so it follows each interruption. At a fixed rate, a busy agent would miss the locks.
+  const again = "while True: b.send(b'x' * 100); signal.sigtimedwait([signal.SIGCONT], 0.5)";
+  await start("relay", `signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT]); lock(1)\n${again}`);
   await exitOf("relay");
   expect(notices.at(-1)).toMatch(/^relay: .* killed/);
   await expectOthersToWork();
