@@ -85,6 +85,8 @@ export class RpcLink implements ServerLink {
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
   #failures = 0;
+  /** The servers that have failed since the last answer. One that connects but never answers must not win a race. */
+  readonly #suspects = new Set<string>();
   readonly #answers = new CallerQuota(ANSWERS_AT_ONCE_MAX, ANSWERS_AT_ONCE_MAX, ANSWERS_RESERVE);
   #refusals = 0;
   #trouble: string | undefined = "no server has answered yet";
@@ -194,6 +196,7 @@ export class RpcLink implements ServerLink {
       });
     const answer = await stream.call(up.heartbeat ? up : { ...up, agentId: this.#agentId }, signal);
     if (answer.ok) this.#failures = 0;
+    if (answer.ok) this.#suspects.clear();
     if (answer.ok && answer.value.lease) this.#servers.learn(answer.value.lease.servers ?? []);
     this.#trouble = answer.ok ? undefined : answer.failure.message;
     return answer;
@@ -203,7 +206,8 @@ export class RpcLink implements ServerLink {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
     const { timers, tls, connect = (to: string) => new Connections(to, tls) } = this.#options;
-    const [chosen, others] = [connect(address), this.#servers.all.slice(1)];
+    const chosen = connect(address);
+    const others = this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other));
     findFasterServer({ chosen, others, connect, timers, found: (faster) => this.#move(chosen, faster) });
     return this.#open(chosen);
   }
@@ -269,6 +273,7 @@ export class RpcLink implements ServerLink {
     this.#trouble = reason.message;
     this.#isWatching = false;
     if (this.#leaving.signal.aborted) return;
+    this.#suspects.add(connections.address);
     this.#servers.failed(connections.address, this.#failures > 0);
     if (this.#failures++ === 0) this.#options.logger.log("warn", `lost the node stream: ${reason.message}`);
     this.#watchLater();
