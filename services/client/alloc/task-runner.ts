@@ -14,6 +14,7 @@ import {
 import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
 import { allocPlaces, taskPlaces } from "#client/task";
 import type { TaskTemplates } from "#client/template";
+import { untilAborted } from "#client/waiting";
 import { absentDriver } from "./absent-driver.ts";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
@@ -245,10 +246,10 @@ export class TaskRunner implements TaskControl {
     if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
     const prepared = await this.#runHooks();
     const { ordersCheck, turn } = this.#host.environment;
-    // The start happens in this turn, because it must not yield after its own check of the orders. A check that is
-    // already due comes first, because all tasks that wait for it would otherwise start at once.
+    // Asking comes before the turn, so that the waiting tasks start one at a time. `#startIfWanted` checks again.
     const willStart = prepared.ok && !this.#ending.signal.aborted;
-    if (willStart && ordersCheck.isDue && this.#needsOrders(this.#machine.run + 1)) await ordersCheck.run();
+    if (willStart && ordersCheck.isDue && this.#needsOrders(this.#machine.run + 1))
+      await untilAborted(this.#ending.signal, ordersCheck.run());
     await turn(this.#allocId);
     if (!prepared.ok && !this.#machine.isEnding) {
       const { message, event = events.setupFailure(message), recoverable = false } = prepared.failure;
@@ -318,13 +319,17 @@ export class TaskRunner implements TaskControl {
   #needsOrders(run: number): boolean {
     const { stage, restart } = this.#machine.spec;
     if (stage === "poststop" || run === this.#adoptedRun) return false;
-    return !this.hasStarted || !restart.onSuccess || rulesOf(this.#host.inJob().group).isExclusive === true;
+    const isFirstStart = !this.hasStarted || this.#machine.isRewound;
+    return isFirstStart || !restart.onSuccess || rulesOf(this.#host.inJob().group).isExclusive === true;
   }
 
   /** The check comes last, because any earlier step may have waited for a stalled disk. */
   async #startIfWanted(run: number): Promise<void> {
     const { environment, machine } = this.#host;
-    if (environment.ordersCheck.isDue) await environment.ordersCheck.run();
+    if (environment.ordersCheck.isDue) await untilAborted(this.#ending.signal, environment.ordersCheck.run());
+    // The stop of lost work waits while another task may have exited unnoticed.
+    const isLost = this.#inJob().allocation.clientStatus === "lost" && this.#machine.spec.stage === "main";
+    if (isLost && !machine.isStopping) await untilAborted(this.#ending.signal);
     if (this.#isDetached) return;
     if (!machine.isStopping && !this.#machine.isEnding) return this.#start(run);
     this.#feed({ kind: "kill" });

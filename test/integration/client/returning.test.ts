@@ -10,6 +10,7 @@ import {
   clientConfig,
   eventually,
   jobOf,
+  MemoryLogger,
   realClock,
   RememberingServers,
   shellTask,
@@ -22,14 +23,16 @@ const TTL_MS = 600_000;
 let config: ClientConfig;
 let servers: RememberingServers;
 let client: ClientNode;
+let logger: MemoryLogger;
 let suspendedMs = 0;
 const clock: Clock = { ...realClock, nowMs: () => realClock.nowMs() + suspendedMs };
 
 beforeEach(async () => {
   config = clientConfig();
   servers = new RememberingServers();
+  logger = new MemoryLogger();
   servers.lease = { heartbeatTtlMs: TTL_MS };
-  client = await startClient({ config, link: servers, clock });
+  client = await startClient({ config, link: servers, clock, logger });
 });
 
 afterEach(async () => {
@@ -83,8 +86,21 @@ test("a restarted agent starts no lost work", async () => {
   lose(allocation);
   endPrestart();
   servers.isAway = true;
-  client = await startClient({ config, link: servers, clock });
+  client = await startClient({ config, link: servers, clock, logger });
   await eventually("the main task is prepared", () => existsSync(pathOf("main/local")));
   servers.isAway = false;
   expect(await outcome()).toEqual({ status: "lost", hasRun: false });
+});
+
+test("a stop does not wait for the servers to confirm a start", async () => {
+  await runPrestart();
+  servers.isAway = true;
+  suspendedMs += 2 * TTL_MS;
+  endPrestart();
+  await eventually("the node asks the servers", () =>
+    logger.lines.some((line) => line.includes("registration failed")),
+  );
+  client.allocations.get(ALLOC_ID)?.giveUp();
+  expect(await outcome()).toEqual({ status: "lost", hasRun: false });
+  expect(logger.lines.join()).not.toContain("no server has confirmed");
 });
