@@ -378,13 +378,14 @@ export class Allocations {
     const isFull = isDiskFull(moved.failure);
     if (failures === 0)
       this.#logger.log("error", moved.failure.message, isFull ? { hint: "free space on that disk" } : {});
-    if (!isFull && !(mayPass(moved.failure) && failures < MOVE_RETRIES_MAX)) {
+    if (!isFull && !(isTransient(moved.failure) && failures < MOVE_RETRIES_MAX)) {
       const message = `Starting without the data of the previous allocation: ${moved.failure.message}`;
       return next.begin(events.setup(message));
     }
     this.#wait(previous, next);
+    // The wait for space has no limit, so it does not use up the retries for other faults.
     this.#options.environment.timers.after(MOVE_RETRY_MS, () => {
-      if (!this.#isDetached) this.#beginFollowers(previous, failures + 1);
+      if (!this.#isDetached) this.#beginFollowers(previous, isFull ? 1 : failures + 1);
     });
   }
 
@@ -470,7 +471,7 @@ function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Al
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
 }
 
-function mayPass({ cause }: Failure): boolean {
+function isTransient({ cause }: Failure): boolean {
   const code = (cause as NodeJS.ErrnoException | undefined)?.code ?? "";
   return code === "EROFS" || meansNodeTrouble(code);
 }
