@@ -52,7 +52,7 @@ export interface AllocEnvironment {
   readonly consul: AgentConsul;
   readonly volumes: NodeVolumes;
   readonly outages: Outages;
-  readonly ordersCheck: OrdersCheck;
+  readonly wantedCheck: WantedCheck;
   /** Resolves when the allocation may take its next costly step. */
   readonly turn: (allocId: string) => Promise<void>;
   readonly disks: Disks;
@@ -78,7 +78,7 @@ export interface AllocEnvironment {
 }
 
 /** Asks the servers whether they still want the allocations of a node that was away. */
-export interface OrdersCheck {
+export interface WantedCheck {
   readonly isDue: boolean;
   /** Resolves when their answer has been applied, or when they have not answered in time. */
   run(): Promise<void>;

@@ -1,5 +1,5 @@
 /** Runs an allocation: passes events to the state machines of core/runner and carries out their decisions. */
-export type { AllocEnvironment, AllocReport, NodeObserver, OrdersCheck } from "./contract.ts";
+export type { AllocEnvironment, AllocReport, NodeObserver, WantedCheck } from "./contract.ts";
 export { undoAbandoned } from "./hooks/abandoned.ts";
 export { killRulesOf, tasksWithoutRun, withInterruptedRuns } from "./kill-rules.ts";
 export { AllocRunner } from "./runner.ts";

@@ -57,7 +57,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob(), b
     devices: new NodeDevices([], quiet),
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
-    ordersCheck: { isDue: false, run: () => Promise.resolve() },
+    wantedCheck: { isDue: false, run: () => Promise.resolve() },
     turn: () => Promise.resolve(),
     prober: new Prober(time, time),
     volumes: new NodeVolumes({

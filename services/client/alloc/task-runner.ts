@@ -197,7 +197,7 @@ export class TaskRunner implements TaskControl {
       case "prepare":
         return void this.#prepare();
       case "start":
-        return void (this.#needsOrders(effect.run) ? this.#startIfWanted(effect.run) : this.#start(effect.run));
+        return void (this.#needsConfirmation(effect.run) ? this.#startIfWanted(effect.run) : this.#start(effect.run));
       case "signal":
         this.#latestSignal = effect.signal;
         this.#signalled = this.#signal(effect.run, effect.signal);
@@ -245,11 +245,11 @@ export class TaskRunner implements TaskControl {
     const refusal = validate(this.#inJob(), this.#host.environment);
     if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
     const prepared = await this.#runHooks();
-    const { ordersCheck, turn } = this.#host.environment;
+    const { wantedCheck, turn } = this.#host.environment;
     // Asking comes before the turn, so that the waiting tasks start one at a time. `#startIfWanted` checks again.
     const willStart = prepared.ok && !this.#ending.signal.aborted;
-    if (willStart && ordersCheck.isDue && this.#needsOrders(this.#machine.run + 1))
-      await untilAborted(this.#ending.signal, ordersCheck.run());
+    if (willStart && wantedCheck.isDue && this.#needsConfirmation(this.#machine.run + 1))
+      await untilAborted(this.#ending.signal, wantedCheck.run());
     await turn(this.#allocId);
     if (!prepared.ok && !this.#machine.isEnding) {
       const { message, event = events.setupFailure(message), recoverable = false } = prepared.failure;
@@ -316,7 +316,7 @@ export class TaskRunner implements TaskControl {
    * Whether a start could repeat work that the servers have moved elsewhere. Restarting an ordinary service cannot, and
    * a poststop task runs in any case.
    */
-  #needsOrders(run: number): boolean {
+  #needsConfirmation(run: number): boolean {
     const { stage, restart } = this.#machine.spec;
     if (stage === "poststop" || run === this.#adoptedRun) return false;
     const isFirstStart = !this.hasStarted || this.#machine.isRewound;
@@ -326,7 +326,7 @@ export class TaskRunner implements TaskControl {
   /** The check comes last, because any earlier step may have waited for a stalled disk. */
   async #startIfWanted(run: number): Promise<void> {
     const { environment, machine } = this.#host;
-    if (environment.ordersCheck.isDue) await untilAborted(this.#ending.signal, environment.ordersCheck.run());
+    if (environment.wantedCheck.isDue) await untilAborted(this.#ending.signal, environment.wantedCheck.run());
     // The stop of lost work waits while another task may have exited unnoticed.
     const isLost = this.#inJob().allocation.clientStatus === "lost" && this.#machine.spec.stage === "main";
     if (isLost && !machine.isStopping) await untilAborted(this.#ending.signal);

@@ -8,7 +8,7 @@ import { AllocationWatch } from "./allocation-watch.ts";
 function afterLapse() {
   const [timers, logger] = [new ManualTime(), new MemoryLogger()];
   const receivers: ((batch: AllocationBatch) => void)[] = [];
-  const presence = { period: 1, hasLease: true, renew: vi.fn<() => void>() };
+  const presence = { leaseEpoch: 1, hasLease: true, renew: vi.fn<() => void>() };
   const watchAllocations = (_: unknown, onBatch: (typeof receivers)[number]): Disposable => {
     receivers.push(onBatch);
     return { [Symbol.dispose]: () => undefined };
@@ -17,7 +17,7 @@ function afterLapse() {
   const ports = { link: { watchAllocations }, apply: () => Promise.resolve(), timers, logger };
   const watch = new AllocationWatch({ ...ports, credentials, presence });
   watch.start();
-  Object.assign(presence, { period: 2, hasLease: false });
+  Object.assign(presence, { leaseEpoch: 2, hasLease: false });
   const send = async (isFull: boolean): Promise<void> => {
     receivers.at(-1)?.({ index: 1, isFull, regionId: "first", changed: [], removed: [] });
     await timers.pass(100);
@@ -27,7 +27,7 @@ function afterLapse() {
 
 test("only a complete list that was requested under the current lease ends the check", async () => {
   const { watch, presence, receivers, send } = afterLapse();
-  Object.assign(presence, { period: 3, hasLease: true });
+  Object.assign(presence, { leaseEpoch: 3, hasLease: true });
   await send(true);
   expect([watch.isDue, receivers.length]).toEqual([true, 1]);
   const checks = [watch.run(), watch.run()];

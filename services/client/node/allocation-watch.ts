@@ -1,5 +1,5 @@
 import type { Logger, Timers } from "#core/base";
-import type { OrdersCheck } from "#client/alloc";
+import type { WantedCheck } from "#client/alloc";
 import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
 import type { Presence } from "./presence.ts";
@@ -11,7 +11,7 @@ const STEP_MS = 20;
 export interface AllocationWatchOptions {
   readonly link: Pick<ServerLink, "watchAllocations">;
   readonly credentials: NodeCredentials;
-  readonly presence: Pick<Presence, "period" | "hasLease" | "renew">;
+  readonly presence: Pick<Presence, "leaseEpoch" | "hasLease" | "renew">;
   readonly timers: Timers;
   readonly logger: Logger;
   readonly apply: (batch: AllocationBatch) => Promise<void>;
@@ -22,11 +22,11 @@ export interface AllocationWatchOptions {
  * servers may move its work elsewhere. Afterwards it first reads old messages, so only a new complete list settles that.
  * The list is requested only when a task is due to start, so that late heartbeats add no load to busy servers.
  */
-export class AllocationWatch implements OrdersCheck {
+export class AllocationWatch implements WantedCheck {
   readonly #options: AllocationWatchOptions;
   #watch: Disposable | undefined;
-  #requestedPeriod: number | undefined;
-  #checkedPeriod: number | undefined;
+  #requestedEpoch: number | undefined;
+  #checkedEpoch: number | undefined;
   #checking: Promise<void> | undefined;
   #isClosed = false;
 
@@ -35,7 +35,7 @@ export class AllocationWatch implements OrdersCheck {
   }
 
   get isDue(): boolean {
-    return !this.#isClosed && this.#checkedPeriod !== this.#options.presence.period;
+    return !this.#isClosed && this.#checkedEpoch !== this.#options.presence.leaseEpoch;
   }
 
   start(): void {
@@ -58,11 +58,11 @@ export class AllocationWatch implements OrdersCheck {
     const { presence, timers, logger } = this.#options;
     presence.renew();
     for (let waitedMs = 0; waitedMs < CATCH_UP_MAX_MS && this.isDue; waitedMs += STEP_MS) {
-      if (presence.hasLease && this.#requestedPeriod !== presence.period) this.#requestList();
+      if (presence.hasLease && this.#requestedEpoch !== presence.leaseEpoch) this.#requestList();
       await sleep(timers, STEP_MS);
     }
     if (!this.isDue) return;
-    this.#checkedPeriod = presence.period;
+    this.#checkedEpoch = presence.leaseEpoch;
     logger.log("warn", "tasks start although no server has confirmed that their allocations are still wanted", {
       hint: "check that this node can reach the RPC port of the servers",
     });
@@ -70,14 +70,14 @@ export class AllocationWatch implements OrdersCheck {
 
   #requestList(): void {
     const { link, credentials, presence } = this.#options;
-    const { period } = presence;
-    this.#requestedPeriod = period;
+    const { leaseEpoch } = presence;
+    this.#requestedEpoch = leaseEpoch;
     this.#watch?.[Symbol.dispose]();
-    this.#watch = link.watchAllocations(credentials, (batch) => void this.#receive(batch, period));
+    this.#watch = link.watchAllocations(credentials, (batch) => void this.#receive(batch, leaseEpoch));
   }
 
-  async #receive(batch: AllocationBatch, requestedPeriod: number): Promise<void> {
+  async #receive(batch: AllocationBatch, requestedEpoch: number): Promise<void> {
     await this.#options.apply(batch);
-    if (batch.isFull && requestedPeriod === this.#options.presence.period) this.#checkedPeriod = requestedPeriod;
+    if (batch.isFull && requestedEpoch === this.#options.presence.leaseEpoch) this.#checkedEpoch = requestedEpoch;
   }
 }

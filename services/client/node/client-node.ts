@@ -382,7 +382,7 @@ export class ClientNode {
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       consul: this.#options.consul,
       outages: this.#options.outages,
-      ordersCheck: this.#watch,
+      wantedCheck: this.#watch,
       turn: allocTurns(),
       prober: new Prober(timers, clock),
       volumes: this.volumes,

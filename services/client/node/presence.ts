@@ -72,7 +72,7 @@ export class Presence {
   }
 
   /** A number that changes whenever the node gains or loses its lease. A renewal in time does not change it. */
-  get period(): number {
+  get leaseEpoch(): number {
     return 2 * this.#leaseCount - Number(this.hasLease);
   }
 
