@@ -51,6 +51,7 @@ export class Region {
   readonly silentNode = newNode("silent");
   readonly server: Api;
   readonly client: Api;
+  #lastNodeCall: Promise<unknown> = Promise.resolve();
   /** The socket of the task that `useSocketOf` has chosen. */
   readonly task = new Api(80, { socketPath: join(this.folder, "api.sock") });
   readonly ports: Readonly<Record<"server" | "client", AgentPorts>>;
@@ -174,8 +175,12 @@ export class Region {
     return this.#asNode({ sign: { credentials: credentialsOf(node), workload: null } });
   }
 
+  /** Makes one call at a time, because the server ends the older stream of a node when it opens another. */
   async #asNode(call: Partial<NodeUp>): Promise<string> {
-    const { failure, token } = await callAsNode(this.ports.server.rpc, call);
+    const answer = this.#lastNodeCall.then(() => callAsNode(this.ports.server.rpc, call));
+    this.#lastNodeCall = answer.catch(() => undefined);
+    const { callId, failure, token } = await answer;
+    if (callId === 0) throw new Error("the server has ended the node's stream without an answer");
     if (failure) throw new Error(failure.message);
     return token;
   }
