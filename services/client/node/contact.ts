@@ -3,6 +3,7 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import type { Logger, Result, TimerHandle, Timers } from "#core/base";
 import { ok } from "#core/base";
+import type { SinceBoot } from "#core/runner";
 import type { AllocRunner } from "#client/alloc";
 import { bootId } from "#client/process";
 import { overwriteChecked, readOrSetAside, writeCheckedInBackground } from "#client/state";
@@ -14,11 +15,6 @@ const VERSIONS = { current: 1, oldest: 1 };
  * The maximum time between two checks. One long timer would fire late, because timers pause while the machine sleeps.
  */
 const CHECK_MAX_MS = 5_000;
-
-interface Stored {
-  readonly boot: string;
-  readonly uptimeMs: number;
-}
 
 export interface ServerContactOptions {
   readonly stateDirectory: string;
@@ -70,7 +66,7 @@ export class ServerContact {
     const hadContact = existsSync(path);
     const read = readOrSetAside(path, VERSIONS, options.logger);
     if (!read.ok) return read;
-    const stored = read.value as Stored | undefined;
+    const stored = read.value as SinceBoot | undefined;
     const nowMs = options.uptimeMs();
     if (stored?.boot === options.boot) return ok(new ServerContact(options, path, Math.min(stored.uptimeMs, nowMs)));
     // No reliable clock says how long the machine was off, so the servers may already have replaced the allocations.
@@ -101,7 +97,7 @@ export class ServerContact {
     this.check();
     if (this.limitMs === undefined || this.#isWriting) return;
     this.#isWriting = true;
-    const stored: Stored = { boot: this.#options.boot, uptimeMs: this.#lastMs };
+    const stored: SinceBoot = { boot: this.#options.boot, uptimeMs: this.#lastMs };
     const isWritten = await writeCheckedInBackground(this.#path, VERSIONS.current, stored);
     if (!isWritten) overwriteChecked(this.#path, VERSIONS.current, stored);
     this.#isWriting = false;
