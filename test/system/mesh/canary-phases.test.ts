@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { component, freeTcpPorts, Load } from "#test/support";
+import { component, freeTcpPorts, Load, until } from "#test/support";
 import { Rollout, type StoredCanary } from "./rollout.ts";
 import { MeshWorld } from "./world.ts";
 
@@ -173,8 +173,8 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
       const { Splits: splits } = await world.consul.call<{ Splits: unknown }>(`/config/service-splitter/${service}`);
       expect(splits).toMatchObject([{ Weight: 100, ServiceSubset: "v1" }, { ServiceSubset: "v2" }]);
     }
+    await until("500 requests are sent to each service", () => loads.every((load) => load.sent > 500));
     expect(failures()).toEqual(services.map(() => ({})));
-    expect(loads.every((load) => load.sent > 500)).toBe(true);
   });
 });
 

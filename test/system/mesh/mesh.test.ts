@@ -131,8 +131,9 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     }
     // The quickest confirmation needs fewer than 400 requests, which is less than a second at this rate.
     expect(Math.min(...requests)).toBeLessThan(400);
+    await until("2,000 requests are sent", () => load.sent > 2_000);
     await load.stop();
-    expect([load.failures, load.sent > 2_000]).toEqual([0, true]);
+    expect(load.failures).toBe(0);
   });
 
   test("a wrong split is refused before anything is written", async () => {
