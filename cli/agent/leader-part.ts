@@ -55,12 +55,12 @@ export class LeaderPart {
     return this.#term?.leader.backlog ?? 0;
   }
 
-  lead(isLeading: boolean): void {
+  lead(isLeading: boolean, previousClockOriginMs?: number): void {
     if (isLeading === (this.#term !== undefined)) return;
     this.#term?.leader.lead(false);
     this.#term = isLeading ? this.#newTerm(this.#log.store) : undefined;
     if (!isLeading) this.schedulers.start(undefined);
-    this.#term?.leader.lead(true);
+    this.#term?.leader.lead(true, previousClockOriginMs);
   }
 
   /** Must be called when a snapshot has replaced the state. */

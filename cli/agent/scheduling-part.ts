@@ -58,6 +58,6 @@ export function openScheduling(
     leader.loaded();
     watches.notifyAll();
   });
-  consensus.onLeadership((leadership) => leader.lead(leadership.isEstablished));
+  consensus.onLeadership(({ isEstablished }) => leader.lead(isEstablished, cluster.membership.leaderClockOriginMs));
   return { leader, route, nodes, watches, evaluationsOfNode };
 }

@@ -6,3 +6,4 @@ export { Autopilot, chooseSuccessor, type ClusterHealth, type Observation } from
 export { chooseFounders, judgePledge, type Pledge } from "./founding.ts";
 export { parsePeersFile, recoveredClusterId, recoveryEntry } from "./recovery.ts";
 export { findMistakes, refuseServer, type ServerReport } from "./report.ts";
+export { CLOCK_TOLERANCE_MS, clockOriginMs, ServerClocks } from "./clocks.ts";

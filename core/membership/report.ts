@@ -16,6 +16,8 @@ export interface ServerReport {
   readonly isLeaving: boolean;
   /** Whether the server's disk is full. A leader with a full disk refuses the writes of users. */
   readonly isDiskFull: boolean;
+  /** The time on the server's wall clock. Older versions do not send it. */
+  readonly nowMs?: number | undefined;
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** If this is above 0, the log is damaged, and the server does not vote until its log reaches this index. */

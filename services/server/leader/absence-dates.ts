@@ -1,12 +1,11 @@
 import type { Clock, Logger, Result } from "#core/base";
 import { type Command, PlanResult } from "#core/fsm";
+import { CLOCK_TOLERANCE_MS } from "#core/membership";
 import { hasEnded, isSilent, type Node } from "#core/model";
 import { empty } from "#core/schema";
 import { absenceEndMs, absenceRules, isExclusive, type Store } from "#core/store";
+import { ClockJumps } from "./clock-jumps.ts";
 import type { SilenceWitness } from "./silence-witness.ts";
-
-/** A larger step of the wall clock counts as a jump. A node is silent for longer before its waiting time begins. */
-export const STEP_MAX_MS = 5000;
 
 interface AbsenceDatesPorts {
   readonly store: () => Store;
@@ -18,7 +17,7 @@ interface AbsenceDatesPorts {
 
 /** The reasons to begin a wait again. Only the waits of `stop_on_client_after` need a witness. */
 const CAUSES = {
-  jump: "the clock has jumped",
+  jump: "the clock has jumped or differs from that of the previous leader",
   unwitnessed: "this server cannot confirm how much time has passed",
 } as const;
 type Cause = keyof typeof CAUSES;
@@ -30,27 +29,24 @@ type Cause = keyof typeof CAUSES;
  */
 export class AbsenceDates {
   readonly #ports: AbsenceDatesPorts;
+  readonly #jumps: ClockJumps;
   /** The silent nodes whose recorded times cannot be trusted, by id. */
   #misdated: Map<string, Cause>;
-  #clockAheadMs: number;
   #isWriting = false;
 
-  constructor(ports: AbsenceDatesPorts) {
+  constructor(ports: AbsenceDatesPorts, previousClockOriginMs: number | undefined) {
     const { clock } = ports;
     this.#ports = ports;
-    this.#clockAheadMs = clock.nowMs() - clock.monotonicMs();
+    this.#jumps = new ClockJumps(clock, previousClockOriginMs);
     this.#misdated = this.#awaitedNodes(({ id, statusUpdatedAt }, slots) => {
-      if (statusUpdatedAt * 1000 > clock.nowMs() + STEP_MAX_MS) return "jump";
+      if (statusUpdatedAt * 1000 > clock.nowMs() + CLOCK_TOLERANCE_MS) return "jump";
       return slots.some((slot) => this.#mayEndEarly(id, slot)) ? "unwitnessed" : undefined;
     });
   }
 
   /** Looks at the clock, and returns whether the recorded times can be trusted. Until then, no wait may be ended. */
   areValid(): boolean {
-    const { clock } = this.#ports;
-    const clockAheadMs = clock.nowMs() - clock.monotonicMs();
-    if (Math.abs(clockAheadMs - this.#clockAheadMs) > STEP_MAX_MS) this.#misdated = this.#awaitedNodes(() => "jump");
-    this.#clockAheadMs = clockAheadMs;
+    if (this.#jumps.takeMs() !== 0) this.#misdated = this.#awaitedNodes(() => "jump");
     return this.#misdated.size === 0;
   }
 
@@ -84,7 +80,7 @@ export class AbsenceDates {
     if (!isExclusive(store, slot)) return false;
     const limitMs = absenceRules(store.allocations.versionAt(slot).group)?.limitMs ?? 0;
     const leftMs = Math.max(0, (absenceEndMs(store, slot, nowMs) ?? 0) - nowMs);
-    return witness.witnessedMs(nodeId) + leftMs + STEP_MAX_MS < limitMs;
+    return witness.witnessedMs(nodeId) + leftMs + CLOCK_TOLERANCE_MS < limitMs;
   }
 
   /** Repeats the entries that began the waits for a node. Returns false if they could not be written. */

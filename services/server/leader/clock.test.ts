@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { clockOriginMs } from "#core/membership";
 import { DisconnectStrategy, ReschedulePolicy, UpdateStrategy } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
@@ -46,6 +47,13 @@ async function fail({ nodes, clock, store }: ManualLeader): Promise<void> {
   const reported = nodes.report(sampleNode(1).id, "s", [report]);
   await clock.pass(100);
   expect(await reported).toMatchObject({ ok: true });
+}
+
+function electWithClockAhead({ leader, clock }: ManualLeader, aheadMs: number): void {
+  const previousOriginMs = clockOriginMs(clock);
+  leader.lead(false);
+  clock.adjust(aheadMs);
+  leader.lead(true, previousOriginMs);
 }
 
 const statusOf = ({ store }: ManualLeader) => store.latestDeployment("default", "web")?.status;
@@ -102,6 +110,15 @@ describe("after a change of the wall clock, a leader", () => {
     expect(statusOf(server)).toBe("running");
   });
 
+  test("does not fail a rollout early if its clock is ahead of the previous leader's", async () => {
+    const server = await region();
+    electWithClockAhead(server, DAY_MS);
+    await pass(server, 9 * MINUTE_MS);
+    expect(statusOf(server)).toBe("running");
+    await pass(server, 2 * MINUTE_MS);
+    expect(statusOf(server)).toBe("failed");
+  });
+
   test("fails a rollout at its deadline, even if it began while the clock was ahead", async () => {
     const server = await region(3 * DAY_MS);
     server.leader.lead(false);
@@ -128,6 +145,15 @@ describe.each([
     server.clock.adjust(days * DAY_MS);
     const evaluations = [sampleEvaluation({ id: "eeeeeeee-0000-4000-8000-000000000099" })];
     await server.propose({ name: "evaluationUpdate", payload: { evaluations } });
+    await server.clock.pass(MINUTE_MS);
+    expect(clientStatusOf(server)).toBe("unknown");
+    await server.clock.pass(2 * MINUTE_MS);
+    expect(clientStatusOf(server)).toBe("lost");
+  });
+
+  test("is not lost early if the clock of a new leader is ahead", async () => {
+    const server = await silentRegion();
+    electWithClockAhead(server, DAY_MS);
     await server.clock.pass(MINUTE_MS);
     expect(clientStatusOf(server)).toBe("unknown");
     await server.clock.pass(2 * MINUTE_MS);

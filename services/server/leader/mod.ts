@@ -4,8 +4,9 @@
  * and timers from the store; when it loses the leadership, it discards them.
  */
 export { defaultGarbageRules, forcedGarbageRules } from "./collect-garbage.ts";
+export type { LeaderOptions } from "./duties.ts";
 export { proposeWith } from "./evaluation-writes.ts";
-export { Leader, type LeaderOptions } from "./leader.ts";
+export { Leader } from "./leader.ts";
 export { describeStall } from "./log-stall.ts";
 export { type NodeChange, nodeEvaluations } from "./node-evaluations.ts";
 export { SilenceWitness } from "./silence-witness.ts";

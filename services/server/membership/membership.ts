@@ -1,6 +1,6 @@
 import { err, ok, type Result, type TimerHandle } from "#core/base";
 import type { Member } from "#core/gossip";
-import { findMistakes } from "#core/membership";
+import { clockOriginMs, findMistakes } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { AutopilotRunner } from "./autopilot-runner.ts";
 import { Founding } from "./founding.ts";
@@ -30,6 +30,7 @@ export class Membership {
   readonly #joining: Joining;
   #timer: TimerHandle | undefined;
   #mistakes: readonly string[] = [];
+  #leaderClockOriginMs: number | undefined;
   #isClosed = false;
 
   constructor(ports: MembershipPorts) {
@@ -58,6 +59,11 @@ export class Membership {
     return this.#ports.consensus.leadership.leader;
   }
 
+  /** The origin of the latest leader's clock. It is unknown until this server has compared clocks with a leader. */
+  get leaderClockOriginMs(): number | undefined {
+    return this.#leaderClockOriginMs;
+  }
+
   /** Call this after consensus has started. It does nothing on a server that is configured to be the only one. */
   async start(): Promise<Result<void>> {
     const { options, consensus, logger } = this.#ports;
@@ -67,6 +73,7 @@ export class Membership {
       // Compute the allowed entry types now. A new server may become the leader before any of its rounds has computed
       // them from the list of members.
       if (isLeader) consensus.allowEntryTypes(this.#reports.commonEntryTypes());
+      else this.#noteLeaderClock();
       if (leader && !isEstablished) logger.log("info", "the region has a leader", { address: this.addressOf(leader) });
     });
     this.#founding.beginLog();
@@ -196,14 +203,23 @@ export class Membership {
     await this.#reports.refresh();
     if (this.#isClosed) return false;
     this.#ports.consensus.allowEntryTypes(this.#reports.commonEntryTypes());
+    this.#noteLeaderClock();
     this.#warnOfMistakes();
     return this.autopilot.advance();
   }
 
+  #noteLeaderClock(): void {
+    const { consensus, clock } = this.#ports;
+    const { leader = "", isEstablished } = consensus.leadership;
+    const originMs = isEstablished ? clockOriginMs(clock) : this.#reports.clocks.originMsOf(leader);
+    this.#leaderClockOriginMs = originMs ?? this.#leaderClockOriginMs;
+  }
+
   #warnOfMistakes(): void {
     const { options, logger } = this.#ports;
-    const { own, others } = this.#reports;
+    const { own, others, clocks } = this.#reports;
     const mistakes = findMistakes([own, ...others.filter(({ address }) => !this.#reports.isOfOtherCluster(address))]);
+    mistakes.push(...clocks.findMistakes(this.#reports.ofCluster));
     if (options.foundsAlone && this.servers().length > 1)
       mistakes.push(
         "this server would found a second cluster if it lost its data_dir; set bootstrap_expect = 0 and retry_join",

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { err, ok, orThrow } from "#core/base";
 import { knownEntryTypes } from "#core/fsm";
 import type { ServerReport } from "#core/membership";
+import { ManualTime } from "#test/clients";
 import { ClusterFile } from "./cluster-file.ts";
 import type { MembershipPorts } from "./ports.ts";
 import { Reports } from "./reports.ts";
@@ -34,6 +35,7 @@ function prepare() {
       pool: { members: [] },
       isDiskFull: () => false,
       logger: { log: () => undefined },
+      clock: new ManualTime(),
       file,
     } as unknown as MembershipPorts);
     running.set(id, () => ({ ...reports.own, ...changes }));

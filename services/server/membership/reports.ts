@@ -1,7 +1,7 @@
 import { ok, ownMember } from "#core/base";
 import { knownEntryTypes } from "#core/fsm";
 import { isReachable } from "#core/gossip";
-import type { ServerReport } from "#core/membership";
+import { ServerClocks, type ServerReport } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { rpcAddressOf } from "./gossip-pool.ts";
 import type { MembershipPorts } from "./ports.ts";
@@ -14,12 +14,14 @@ export class Reports {
   /** The id of the cluster that this server is trying to found right now, or an empty string. */
   attempt = "";
   isLeaving = false;
+  readonly clocks: ServerClocks;
   readonly #ports: MembershipPorts;
   #others: readonly ServerReport[] = [];
   #silent = new Set<string>();
 
   constructor(ports: MembershipPorts) {
     this.#ports = ports;
+    this.clocks = new ServerClocks(ports.clock);
     ports.peers.answer("report", () => ok(this.own));
   }
 
@@ -43,7 +45,7 @@ export class Reports {
     const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes, entryTypesOfMembers };
     const { address } = this.#ports.peers;
     const wishes = { bootstrapExpect, isNonVoter, hasAccessControl, isLeaving };
-    return { id, name, address, clusterId, attempt, backup, ...wishes, ...log };
+    return { id, name, address, clusterId, attempt, backup, nowMs: this.#ports.clock.nowMs(), ...wishes, ...log };
   }
 
   /** The answers of the latest round. */
@@ -83,17 +85,22 @@ export class Reports {
   }
 
   async refresh(): Promise<void> {
-    const { peers, logger } = this.#ports;
+    const { peers, logger, clock } = this.#ports;
     const silent = new Set<string>();
     const ask = async (address: string): Promise<ServerReport[]> => {
+      const askedMs = clock.monotonicMs();
       const answer = await peers.call(address, "report", {});
-      if (answer.ok) return [answer.value];
+      if (answer.ok) {
+        this.clocks.note(answer.value, askedMs);
+        return [answer.value];
+      }
       if (!this.#silent.has(address)) logger.log("warn", answer.failure.message);
       silent.add(address);
       return [];
     };
     this.#others = (await Promise.all(this.addresses().map(ask))).flat();
     this.#silent = silent;
+    this.clocks.keepOnly(this.#others);
   }
 
   /**
