@@ -51,7 +51,14 @@ export { product } from "./product.ts";
 export { Prng } from "./prng.ts";
 export { REDACTED, Secret } from "./secret.ts";
 export { Semaphore } from "./semaphore.ts";
-export { meansNodeTrouble, meansOutOfFiles, meansOutOfSpace, OPEN_FILES_HINT, storageHint } from "./shortage.ts";
+export {
+  isCausedByNode,
+  meansNodeTrouble,
+  meansOutOfFiles,
+  meansOutOfSpace,
+  OPEN_FILES_HINT,
+  storageHint,
+} from "./shortage.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
 export { sortedLazily } from "./sorted-lazily.ts";
 export { Turns } from "./turns.ts";

@@ -2,6 +2,7 @@
  * Recognizes errors that mean that the machine lacks a resource. They are recognized by their text, because many come
  * from other processes, such as the supervisor or a driver, which pass on nothing else.
  */
+import type { Failure } from "./failure.ts";
 
 export function meansOutOfFiles(message: string): boolean {
   return /\bE[MN]FILE\b|too many open files/i.test(message);
@@ -13,8 +14,13 @@ export function meansOutOfSpace(message: string): boolean {
 
 /** Whether an error is a shortage or fault of the machine, which may pass and says nothing about a task. */
 export function meansNodeTrouble(message: string): boolean {
-  const others = /\b(ENOMEM|ENOBUFS|EAGAIN|EIO)\b|cannot allocate memory|resource temporarily unavailable/i;
+  const others = /\b(ENOMEM|ENOBUFS|EAGAIN|EIO|EROFS)\b|cannot allocate memory|resource temporarily unavailable/i;
   return meansOutOfFiles(message) || meansOutOfSpace(message) || others.test(message);
+}
+
+/** Like `meansNodeTrouble`, for a failure in this process. Its message is ignored, because a job can choose parts of it. */
+export function isCausedByNode({ cause }: Failure): boolean {
+  return meansNodeTrouble((cause as { code?: string } | undefined)?.code ?? "");
 }
 
 export const OPEN_FILES_HINT = "raise the agent's limit of open files (LimitNOFILE with systemd, or ulimit -n)";

@@ -7,6 +7,7 @@ import {
   type FailureCode,
   failure,
   failureOf,
+  isCausedByNode,
   ok,
   type Result,
   type Timers,
@@ -19,7 +20,7 @@ import { DiskWriter, type Received } from "./receive.ts";
 const SILENCE_MS = 60_000;
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 5_000;
-/** The maximum number of failed attempts. Failures because a node or server is not ready do not count. */
+/** The maximum number of failed attempts. Those in which a node or server is not ready or in trouble do not count. */
 const FAULTS_MAX = 5;
 
 const ROOM_CHECK_MS = 1_000;
@@ -81,7 +82,7 @@ export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
     const { code, message } = fetched.failure;
     if (clock.monotonicMs() >= deadlineMs)
       return err("timeout", `it has not arrived within ${DISK_TRANSFER_MS / 60_000} minutes: ${message}`);
-    if (!NOT_READY.has(code) && ++faults === FAULTS_MAX) return fetched;
+    if (!NOT_READY.has(code) && !isCausedByNode(fetched.failure) && ++faults === FAULTS_MAX) return fetched;
     if (!told.has(code)) fetch.delayed(fetched.failure);
     told.add(code);
     await sleep(fetch.timers, delayMs, signal);
@@ -108,7 +109,8 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
   } catch (thrown) {
     return { ok: false, failure: failureOf(thrown) };
   } finally {
-    await removeTree(staging);
+    // If this fails, the next attempt or the end of the allocation removes the folder.
+    await removeTree(staging).catch(() => undefined);
   }
 }
 

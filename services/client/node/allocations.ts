@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { err, type Failure, failureOf, type Logger, meansNodeTrouble, ok, type Result } from "#core/base";
+import { err, failureOf, isCausedByNode, type Logger, ok, type Result } from "#core/base";
 import { type Allocation, type ClientStatus, hasEnded, hasStickyDisk, isBatchJob } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocSnapshot, events } from "#core/runner";
@@ -378,7 +378,7 @@ export class Allocations {
     const isFull = isDiskFull(moved.failure);
     if (failures === 0)
       this.#logger.log("error", moved.failure.message, isFull ? { hint: "free space on that disk" } : {});
-    if (!isFull && !(isTransient(moved.failure) && failures < MOVE_RETRIES_MAX)) {
+    if (!isFull && !(isCausedByNode(moved.failure) && failures < MOVE_RETRIES_MAX)) {
       const message = `Starting without the data of the previous allocation: ${moved.failure.message}`;
       return next.begin(events.setup(message));
     }
@@ -469,11 +469,6 @@ function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Al
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
-}
-
-function isTransient({ cause }: Failure): boolean {
-  const code = (cause as NodeJS.ErrnoException | undefined)?.code ?? "";
-  return code === "EROFS" || meansNodeTrouble(code);
 }
 
 /** Whether an allocation has yet to begin. One that waits has stored progress if the servers have changed it. */

@@ -1,4 +1,4 @@
-import { type Failure, meansNodeTrouble, type Result } from "#core/base";
+import { type Failure, isCausedByNode, type Result } from "#core/base";
 
 /** The pause before a write or a rendering is retried. It doubles with each attempt. */
 const RETRY_FIRST_MS = 1000;
@@ -15,9 +15,9 @@ export function retryPauseMs(retries: number): number {
   return Math.min(RETRY_FIRST_MS * 2 ** retries, RETRY_MAX_MS);
 }
 
-/** Whether the node is to blame for a failure. The message is ignored, because a job can choose parts of it. */
-export function isNodeTrouble({ code, cause }: Failure): boolean {
-  return code === "unavailable" || meansNodeTrouble((cause as NodeJS.ErrnoException | undefined)?.code ?? "");
+/** Whether the node or its template worker is to blame for a failure. */
+export function isNodeTrouble(failure: Failure): boolean {
+  return failure.code === "unavailable" || isCausedByNode(failure);
 }
 
 export function delayText(step: "rendered" | "written", hasStarted: boolean, { message }: Failure): string {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,14 +17,20 @@ const frames = [
   { fileEvent: "end" },
 ];
 
-test.skipIf(!rootComponents())("a migration waits for a disk that is full for more than an hour", async () => {
+const remount = (mode: string) => (disk: SmallDisk) => void execFileSync("mount", ["-o", `remount,${mode}`, disk.path]);
+const faults = [
+  { state: "full", minutes: 62, begin: (disk: SmallDisk) => disk.fill(), end: (disk: SmallDisk) => disk.free() },
+  { state: "read-only", minutes: 1, begin: remount("ro"), end: remount("rw") },
+];
+
+test.skipIf(!rootComponents()).each(faults)("a migration waits for a disk that is $state", async (fault) => {
   const disk = SmallDisk.mount(mkdtempSync(join(tmpdir(), "drover-full-")), 4);
   if (typeof disk === "string") throw new Error(disk);
   onTestFinished(() => {
     disk.unmount();
     rmSync(disk.path, { recursive: true });
   });
-  disk.fill();
+  fault.begin(disk);
   let nowMs = 0;
   // Short timers (pauses between retries) fire at once and advance the clock. Long ones (time limits) never fire.
   const timers: Timers = {
@@ -32,7 +39,7 @@ test.skipIf(!rootComponents())("a migration waits for a disk that is full for mo
         nowMs += delayMs;
         setImmediate(run);
       }
-      if (nowMs > 3_700_000) disk.free();
+      if (nowMs > fault.minutes * 60_000) fault.end(disk);
       return { cancel: () => undefined };
     },
   };
@@ -47,6 +54,6 @@ test.skipIf(!rootComponents())("a migration waits for a disk that is full for mo
     open: () => Readable.from(frames),
     delayed: ({ message }) => reasons.push(message),
   });
-  expect(reasons).toEqual([expect.stringContaining("the disk of this node is full")]);
+  expect(reasons).toEqual([expect.stringContaining(fault.state)]);
   expect(statSync(join(disk.path, "new/alloc/data/table")).size).toBe(100_000);
 });
