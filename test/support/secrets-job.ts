@@ -75,8 +75,12 @@ export class SecretsJob {
     return this.until(`${task} has started ${count} times`, () => lines().length >= count && lines());
   }
 
+  pathOf(path: string, task = "main"): string {
+    return join(this.world.folder, "client/alloc", this.#allocId ?? "", task, path);
+  }
+
   file(path: string, task = "main"): string {
-    const whole = join(this.world.folder, "client/alloc", this.#allocId ?? "", task, path);
+    const whole = this.pathOf(path, task);
     return existsSync(whole) ? readFileSync(whole, "utf8") : "";
   }
 }

@@ -1,9 +1,10 @@
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { DatabaseJob, drover, recordingTask, SecretsJob, SecretsWorld, until } from "#test/support";
+import { DatabaseJob, drover, recordingTask, rootComponents, SecretsJob, SecretsWorld, until } from "#test/support";
 import { drawDespite } from "./lone-session.ts";
 import { tlsFront } from "./tls-front.ts";
 
@@ -130,6 +131,22 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     expect(await job.starts()).toHaveLength(1);
     await job.stop();
   });
+
+  test
+    .skipIf(!rootComponents())
+    .concurrent("the signal for a new token waits until its file can be written", async () => {
+      await world.vault.addRole("unwritten", ["none"], { token_explicit_max_ttl: world.shortLeaseSeconds });
+      const Vault = { Role: "unwritten", ChangeMode: "signal", ChangeSignal: "SIGWINCH" };
+      const script = "trap 'cp secrets/vault_token local/new' WINCH; sleep 3600 & while :; do wait; done";
+      const job = await run("unwritten", { Vault }, script);
+      await job.starts();
+      const secrets = job.pathOf("secrets");
+      execFileSync("mount", ["-o", "bind,ro", secrets, secrets]);
+      const old = job.file("secrets/vault_token");
+      await job.event(/try again to write the new Vault token/).finally(() => execFileSync("umount", ["-l", secrets]));
+      await job.until("it has read the new token", () => !["", old].includes(job.file("local/new")));
+      await job.stop();
+    });
 
   test.concurrent("tasks share a lease, which is renewed and outlives the task that requested it", async () => {
     const job = new DatabaseJob(world, "shared");

@@ -6,6 +6,7 @@ import type { Vault } from "#core/model";
 import { events } from "#core/runner";
 import type { TaskSecrets, TaskSession, VaultTask } from "#client/vault";
 import type { Additions, HookMemory, TaskContext, TaskHook } from "./contract.ts";
+import { outlastNodeTrouble } from "./node-trouble.ts";
 import { writeToken } from "./token-file.ts";
 
 interface VaultState {
@@ -133,12 +134,20 @@ class TaskWithVault implements VaultTask {
     this.#context.control.fail(events.killingFailed(`Vault: ${reason}`));
   }
 
+  get #token(): Secret | undefined {
+    return sessionOf(this.#context)?.token.grant?.caller.token;
+  }
+
   async #applyChangeMode(): Promise<void> {
     const { control } = this.#context;
     const runId = await control.running();
-    const token = sessionOf(this.#context)?.token.grant?.caller.token;
+    const token = this.#token;
     if (runId === undefined || !token || hashOf(token) === this.#memory.state?.tokenHash) return;
-    const written = this.#writeFile(token);
+    const written = await outlastNodeTrouble(this.#context, "write the new Vault token", () =>
+      Promise.resolve(this.#writeFile(this.#token ?? token)),
+    );
+    // A later run or a later token has its own notification.
+    if (written === undefined || hashOf(this.#token ?? token) !== hashOf(token)) return;
     if (!written.ok) this.tell(`the new token cannot be written: ${written.failure.message}`);
     const reason = "Vault: new Vault token acquired";
     if (this.block.changeMode === "restart") control.restart(reason);
