@@ -1,13 +1,17 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-/** Kills every process whose command line contains a folder of the test, so that a failed test leaves none running. */
+/**
+ * Kills every process whose command line contains a folder of the test, and every task whose allocation is in that
+ * folder, so that a test leaves none running.
+ */
 export function killStrays(folder: string): void {
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
     if (Number(pid) === process.pid) continue;
     try {
-      if (readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(folder)) process.kill(Number(pid), "SIGKILL");
+      const has = (file: string, text: string) => readFileSync(`/proc/${pid}/${file}`, "latin1").includes(text);
+      if (has("cmdline", folder) || has("environ", `NOMAD_ALLOC_DIR=${folder}/`)) process.kill(Number(pid), "SIGKILL");
     } catch {
-      // The process has exited in the meantime.
+      // The process has exited in the meantime, or belongs to another user.
     }
   }
 }
