@@ -1,8 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { identify, isSame, type ProcessIdentity, processStat } from "#client/process";
+import { identify, isSame, type ProcessIdentity, processStat, sendSignal } from "#client/process";
 import { type AllocRow, checkout, eventLines, hasGo, killStrays, rootComponents, until } from "#test/support";
 import { PluginNode } from "./plugin-node.ts";
 
@@ -196,7 +197,7 @@ suite("a task of a driver plugin", () => {
     const second = await processOf(lost);
     await node.agent.kill();
     killStrays(node.folder);
-    process.kill(second.pid, "SIGKILL");
+    sendSignal(second, constants.signals.SIGKILL);
     await node.start();
     const events = eventLines(await node.allocation("lost", "failed"));
     expect(events.filter((line) => line.includes("the plugin has lost the task: the process is gone"))).toHaveLength(2);
