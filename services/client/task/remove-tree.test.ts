@@ -58,3 +58,21 @@ test.runIf(process.platform === "linux")("a tree with names that are not valid U
   await removeTree(root);
   expect(existsSync(root)).toBe(false);
 });
+
+test.runIf(process.platform === "linux")("a tree that is deeper than any path can be long is removed", async () => {
+  const [root, above] = [join(folder, "root"), join(folder, "above")];
+  mkdirSync(root);
+  for (let depth = 0; depth < 1200; depth++) {
+    mkdirSync(above);
+    renameSync(root, join(above, "below"));
+    renameSync(above, root);
+  }
+  await removeTree(root);
+  expect(existsSync(root)).toBe(false);
+});
+
+test("the remains of an interrupted removal do not hinder the next one", async () => {
+  mkdirSync(join(folder, "root/.removed.0.0/a/b"), { recursive: true });
+  await removeTree(join(folder, "root"));
+  expect(existsSync(join(folder, "root"))).toBe(false);
+});
