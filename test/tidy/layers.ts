@@ -101,6 +101,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   ui: ["preact", "@preact/signals", "uplot", "@xterm", "@codemirror", "@lezer/highlight"],
   "core/store": ["sorted-btree"],
   "core/admission-rules": ["@bufbuild/cel"],
+  "core/scheduler": ["@noble/hashes"],
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
   "services/server/backup": ["aws4fetch", "tar-stream"],
