@@ -7,6 +7,8 @@ import type { Decision } from "./schedule.ts";
  * be scheduled if its evaluation did not fit into a log entry.
  */
 const EXPLANATIONS_LENGTH_MAX = 128 * 1024;
+/** The same applies to the classes of nodes. A class that is left out only causes a needless retry. */
+const CLASSES_MAX = 5000;
 
 /**
  * Creates a blocked evaluation, which waits for room for the allocations that `evaluation` could not place. Returns
@@ -24,13 +26,19 @@ export function blockedEvaluation(
     status: "blocked",
     statusDescription: "created to place remaining allocations",
     previousEval: evaluation.id,
-    classEligibility: Object.fromEntries(decision.classEligibility),
+    classEligibility: listedClasses(decision),
     escapedComputedClass: decision.escapesClass,
     quotaLimitReached: decision.quotaShortage?.quota ?? "",
     quotaNeeded: decision.quotaShortage?.needed ?? null,
     failedTgAllocs: explained(decision.failures),
     snapshotIndex: made.snapshotIndex,
   });
+}
+
+/** Prefers the ineligible classes, because a class that is not listed counts as eligible. */
+function listedClasses({ classEligibility }: Decision): Record<string, boolean> {
+  const classes = [...classEligibility].sort(([, one], [, other]) => Number(one) - Number(other));
+  return Object.fromEntries(classes.slice(0, CLASSES_MAX));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { type Job, type Node, NodePool, ReschedulePolicy } from "#core/model";
-import { type Decision, type PlannedPlacement, scheduleInSteps } from "#core/scheduler";
+import { blockedEvaluation, type Decision, type PlannedPlacement, scheduleInSteps } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
 import {
@@ -197,6 +197,14 @@ describe("nodes", () => {
       constraintFiltered: { "${attr.kernel.name} = plan9": 1, "computed class ineligible": 1 },
     });
     expect([...decision.classEligibility]).toEqual([[sampleNode(1).computedClass, false]]);
+  });
+
+  test("of very many classes are not all listed in a blocked evaluation", () => {
+    const classEligibility = new Map(Array.from({ length: 20_000 }, (_, at) => [`v1:${at}`, at < 19_999]));
+    const decision = { ...region(0, [web(1)]).decide(), classEligibility };
+    const blocked = blockedEvaluation(sampleEvaluation(), decision, { id: "b", snapshotIndex: 1, nowMs: 1 });
+    expect(Object.keys(blocked?.classEligibility ?? {})).toHaveLength(5000);
+    expect(blocked?.classEligibility?.["v1:19999"]).toBe(false);
   });
 
   test("are checked quickly even against very expensive constraints", () => {
