@@ -35,6 +35,7 @@ export {
   AllocationPush,
   HeartbeatBundle,
   type IdentityRequest,
+  isAnsweredInOrder,
   NODE_STREAM_VERSION,
   NodeCredentials,
   NodeDown,

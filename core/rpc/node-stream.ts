@@ -91,10 +91,22 @@ const nodeUpFields = {
   introductionToken: text(16),
   /** A random id of the agent's process. It accompanies every call except heartbeats. Version 0.1.0 leaves it out. */
   agentId: text(17),
+  /** Accompanies `watch` if the node joins pieces and sends receipts. Version 0.1.0 does neither. */
+  sendsReceipts: bool(18),
+  /** Replies to `wantsReceipt`. Such a message is no call, and gets no answer. */
+  isReceipt: bool(19),
 };
-/** A call from a node to its server. Exactly one of the nullable fields is set. */
+/** A message from a node to its server. In a call, exactly one of the nullable fields is set. */
 export interface NodeUp extends InferFields<typeof nodeUpFields> {}
 export const NodeUp: Struct<NodeUp, DraftFields<typeof nodeUpFields>> = struct("RpcNodeUp", nodeUpFields);
+
+/**
+ * Whether the answer to a call must not overtake allocations. A node may forget an allocation once its last report is
+ * accepted, and would start it again if an older list arrived afterwards.
+ */
+export function isAnsweredInOrder({ watch, reports }: Partial<NodeUp>): boolean {
+  return Boolean(watch ?? reports);
+}
 
 const leaseFields = {
   heartbeatTtlMs: int(1),
@@ -172,6 +184,11 @@ const nodeDownFields = {
   token: text(10),
   /** Accompanies `failure` if another agent is connected as this node. */
   isNodeTaken: bool(11),
+  /** A piece of a long `NodeDown` in binary form. Other messages may come between two pieces. */
+  piece: bytes(12),
+  isLastPiece: bool(13),
+  /** Asks the node to confirm that it has read everything up to here. */
+  wantsReceipt: bool(14),
 };
 /** A message from a server to a node. It answers a call, pushes allocations, or asks the node to open a call. */
 export interface NodeDown extends InferFields<typeof nodeDownFields> {}

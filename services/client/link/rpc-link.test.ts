@@ -26,7 +26,7 @@ function streamTo(isReachable: boolean): ByteStream {
   return Object.assign(stream, { write, cancel: () => {} }) as unknown as ByteStream;
 }
 
-test("a second watch asks the server for the complete list again", () => {
+test("a second watch asks the server for the complete list again", async () => {
   const stream = streamTo(true);
   const write = vi.spyOn(stream, "write");
   const connect = (address: string) => ({ address, control: () => stream, data: () => stream, close: () => {} });
@@ -35,8 +35,8 @@ test("a second watch asks the server for the complete list again", () => {
   const { id: nodeId, secretId } = sampleNode(1);
   link.watchAllocations({ nodeId, secretId }, () => {})[Symbol.dispose]();
   link.watchAllocations({ nodeId, secretId }, () => {});
+  await until("the second request", () => write.mock.calls.length === 2);
   link.close();
-  expect(write).toHaveBeenCalledTimes(2);
 });
 
 test("a client that reaches only its load balancer returns to it before the node counts as down", async () => {

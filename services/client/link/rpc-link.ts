@@ -82,6 +82,8 @@ export class RpcLink implements ServerLink {
   #stream: ServerStream | undefined;
   #reader = new PushReader();
   #watch: Watch | undefined;
+  /** The watch whose complete list is on its way. That list may be old, so a newer watch must not take it for its own. */
+  #listing: Watch | undefined;
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
   #failures = 0;
@@ -238,7 +240,7 @@ export class RpcLink implements ServerLink {
     if (!down.allocations) return;
     const batch = this.#reader.read(down.allocations);
     if (!batch.ok) return this.#stream?.close(`its list of allocations cannot be read: ${batch.failure.message}`);
-    if (batch.value) this.#watch?.onBatch(batch.value);
+    if (batch.value && this.#watch) (this.#listing ?? this.#watch).onBatch(batch.value);
   }
 
   async #fulfil(open: OpenRequest): Promise<void> {
@@ -256,13 +258,16 @@ export class RpcLink implements ServerLink {
   }
 
   async #startWatch(): Promise<void> {
-    if (!this.#watch || this.#isWatching) return;
+    if (!this.#watch || this.#isWatching || this.#listing) return;
     this.#isWatching = true;
-    const watched = await this.#call({ watch: this.#watch.credentials }, this.#leaving.signal);
-    if (watched.ok) return;
+    this.#listing = this.#watch;
+    const watched = await this.#call({ watch: this.#watch.credentials, sendsReceipts: true }, this.#leaving.signal);
+    this.#listing = undefined;
+    if (watched.ok) return this.#startWatch();
+    const isWantedAgain = !(this.#isWatching as boolean);
     this.#isWatching = false;
     // If the server does not know the node, the next registration starts the watch again.
-    if (watched.failure.code !== "not_found") this.#watchLater();
+    if (isWantedAgain || watched.failure.code !== "not_found") this.#watchLater();
   }
 
   #lost(connections: ServerConnections, reason: Failure): void {

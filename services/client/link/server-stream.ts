@@ -1,5 +1,12 @@
 import { err, failure, type Failure, ok, type Result, type Timers } from "#core/base";
-import { fromWireFailure, NODE_STREAM_VERSION, NodeDown, NodeUp } from "#core/rpc";
+import {
+  fromWireFailure,
+  isAnsweredInOrder,
+  MESSAGE_BYTES_MAX,
+  NODE_STREAM_VERSION,
+  NodeDown,
+  NodeUp,
+} from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { type ByteStream, reasonOf } from "./connection.ts";
@@ -18,7 +25,11 @@ export interface ServerStreamHooks {
   readonly taken: (reason: Failure) => void;
 }
 
-type Settle = (answer: Result<NodeDown>) => void;
+interface Call {
+  readonly settle: (answer: Result<NodeDown>) => void;
+  /** Called while allocations are arriving. If the answer has to wait behind them, its time limit begins again. */
+  readonly progressed: () => void;
+}
 
 /** The node stream to one server. It carries calls with their answers, and messages that the server sends by itself. */
 export class ServerStream {
@@ -27,7 +38,9 @@ export class ServerStream {
   readonly #region: string;
   readonly #timers: Timers;
   readonly #hooks: ServerStreamHooks;
-  readonly #waiting = new Map<number, Settle>();
+  readonly #waiting = new Map<number, Call>();
+  readonly #pieces: Uint8Array[] = [];
+  #piecesBytes = 0;
   #lastCall = 0;
   #isEnded = false;
 
@@ -53,16 +66,20 @@ export class ServerStream {
       return Promise.resolve(err("too_many", "too many requests to the server are waiting for an answer"));
     const callId = ++this.#lastCall;
     return new Promise((resolve) => {
-      const timeout = this.#timers.after(CALL_TIMEOUT_MS, () =>
-        this.#end(`it gave no answer within ${CALL_TIMEOUT_MS / 1000} s`),
-      );
+      const expire = (): void => this.#end(`it gave no answer within ${CALL_TIMEOUT_MS / 1000} s`);
+      let timeout = this.#timers.after(CALL_TIMEOUT_MS, expire);
+      const progressed = (): void => {
+        if (!isAnsweredInOrder(up)) return;
+        timeout.cancel();
+        timeout = this.#timers.after(CALL_TIMEOUT_MS, expire);
+      };
       const onAbort = (): void => settle(err("cancelled", "the client is stopping"));
-      const settle: Settle = (answer) => {
+      const settle: Call["settle"] = (answer) => {
         timeout.cancel();
         signal.removeEventListener("abort", onAbort);
         if (this.#waiting.delete(callId)) resolve(answer);
       };
-      this.#waiting.set(callId, settle);
+      this.#waiting.set(callId, { settle, progressed });
       signal.addEventListener("abort", onAbort, { once: true });
       this.#write({ ...up, callId });
     });
@@ -82,11 +99,28 @@ export class ServerStream {
     if (this.#isEnded) return;
     const down = decodeBinary(NodeDown, bytes);
     if (!down.ok) return this.#end(down.failure.message);
-    const { callId, failure: refused } = down.value;
+    const { callId, failure: refused, piece, isLastPiece, wantsReceipt } = down.value;
+    if (piece?.length) return this.#join(piece, isLastPiece);
+    if (wantsReceipt) return this.#sendReceipt();
     if (callId === 0) return this.#hooks.told(down.value);
     if (refused && down.value.isNodeTaken) this.#hooks.taken(fromWireFailure(refused));
     // If the answer is too late, nobody waits for it any more.
-    this.#waiting.get(callId)?.(refused ? { ok: false, failure: fromWireFailure(refused) } : ok(down.value));
+    this.#waiting.get(callId)?.settle(refused ? { ok: false, failure: fromWireFailure(refused) } : ok(down.value));
+  }
+
+  #join(piece: Uint8Array, isLast: boolean): void {
+    this.#pieces.push(piece);
+    this.#piecesBytes += piece.length;
+    if (this.#piecesBytes > MESSAGE_BYTES_MAX)
+      return this.#end(`it sent a message of more than ${MESSAGE_BYTES_MAX} bytes`);
+    if (!isLast) return;
+    this.#piecesBytes = 0;
+    this.#read(Buffer.concat(this.#pieces.splice(0)));
+  }
+
+  #sendReceipt(): void {
+    this.#write({ isReceipt: true });
+    for (const { progressed } of this.#waiting.values()) progressed();
   }
 
   #end(reason: string): void {
@@ -97,7 +131,7 @@ export class ServerStream {
       `server ${this.#address}: ${reason}`,
       /protocol error/i.test(reason) ? WRONG_PORT : {},
     );
-    for (const settle of this.#waiting.values()) settle({ ok: false, failure: lost });
+    for (const { settle } of this.#waiting.values()) settle({ ok: false, failure: lost });
     this.#stream.cancel();
     this.#hooks.ended(lost);
   }

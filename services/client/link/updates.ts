@@ -1,9 +1,11 @@
 import type { AllocationReport } from "#core/model";
-import { packReport, PART_BYTES, reportBytes } from "#core/rpc";
+import { packReport, reportBytes } from "#core/rpc";
 import type { AllocationUpdate } from "./contract.ts";
 
 /** The size of a report in a message, without its details. */
 const REPORT_BYTES = 64;
+/** Parts are small, because a heartbeat has to wait until the part before it has crossed the network. */
+const PART_BYTES = 64 * 1024;
 
 /** Divides the reports about allocations into parts that fit into a message. */
 export function partsOf(updates: readonly AllocationUpdate[], partBytes = PART_BYTES): AllocationReport[][] {

@@ -1,17 +1,18 @@
-import { assert, err, type Failure, failure, failureOf, type Logger, ok, type Result } from "#core/base";
+import { err, type Failure, failure, failureOf, type Logger, ok, type Result } from "#core/base";
 import {
+  isAnsweredInOrder,
   NODE_STREAM_VERSION,
   NodeCredentials,
-  NodeDown,
+  type NodeDown,
   NodeUp,
   type OpenRequest,
   splitPush,
   toWireFailure,
 } from "#core/rpc";
-import { empty } from "#core/schema";
-import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
+import { decodeBinary } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
+import { NodeOutbox } from "./node-outbox.ts";
 import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 /**
@@ -19,18 +20,9 @@ import type { IdentitiesPort, NodesPort } from "./ports.ts";
  * from it.
  */
 const CALLS_AT_ONCE_MAX = 16;
-/**
- * The maximum number of messages that may wait for a slow node. Beyond this, its stream ends. When the node connects
- * again, it receives all its allocations.
- */
-const WAITING_MAX = 512;
-/**
- * The maximum number of unsent bytes. If more are waiting when the next batch of allocations is due, the stream ends. A
- * single batch may exceed this limit.
- */
-const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
-const UNREAD = "the node reads its messages too slowly";
+/** Ends the stream of a slow node. When the node connects again, it receives all its allocations. */
+const UNREAD = err("too_many", "the node reads its messages too slowly");
 
 export interface NodeStreamOptions {
   readonly nodes: NodesPort;
@@ -48,12 +40,12 @@ export interface NodeStreamOptions {
 /** The server's side of a node's stream. */
 export class NodeStream {
   readonly #stream: ByteStream;
+  readonly #outbox: NodeOutbox;
   readonly #options: NodeStreamOptions;
   readonly #proven: (nodeId: string, stream: NodeStream) => Disposable;
   #agentId = "";
   #claim: Promise<Result<void>> | undefined;
   #callsAtOnce = 0;
-  #waitingBytes = 0;
   #watch: Disposable | undefined;
   #registration: Disposable | undefined;
   /**
@@ -69,6 +61,7 @@ export class NodeStream {
     proven: (nodeId: string, stream: NodeStream) => Disposable,
   ) {
     this.#stream = stream;
+    this.#outbox = new NodeOutbox(stream, () => this.end(UNREAD));
     this.#options = options;
     this.#proven = proven;
   }
@@ -96,7 +89,8 @@ export class NodeStream {
 
   /** Sends a request to the node. Returns false if the stream has ended. */
   ask(open: OpenRequest): boolean {
-    return this.#write({ open });
+    this.#outbox.sendNow({ open });
+    return !this.#hasEnded;
   }
 
   /** Ends the stream. If `reason` is a failure, the node gets its message. */
@@ -109,6 +103,7 @@ export class NodeStream {
 
   #release(): void {
     this.#hasEnded = true;
+    this.#outbox.close();
     this.#ended.abort();
     this.#stopWatch();
   }
@@ -123,6 +118,7 @@ export class NodeStream {
   #read(bytes: Buffer): void {
     const read = decodeBinary(NodeUp, bytes);
     if (!read.ok) return this.end(read);
+    if (read.value.isReceipt) return this.#outbox.receiptArrived();
     const { memory } = this.#stream;
     if (!memory.take(bytes.length)) return this.end(err("too_many", "too many requests from this address are waiting"));
     if (++this.#callsAtOnce >= CALLS_AT_ONCE_MAX) this.#stream.pause();
@@ -130,7 +126,9 @@ export class NodeStream {
       .catch((error: unknown) => this.#explain(error))
       .then((answer) => {
         memory.release(bytes.length);
-        this.#write({ callId: read.value.callId, ...answer });
+        const down = { callId: read.value.callId, ...answer };
+        if (isAnsweredInOrder(read.value)) this.#outbox.sendInOrder([down]);
+        else this.#outbox.sendNow(down);
         if (this.#callsAtOnce-- === CALLS_AT_ONCE_MAX) this.#stream.resume();
       });
   }
@@ -184,7 +182,7 @@ export class NodeStream {
       return nodes.heartbeat(credentials.nodeId, secretOf(credentials), nodeStatus);
     }
     if (up.reports) return this.#report(up.reports.credentials, up.reports.reports ?? []);
-    if (up.watch) return this.#startWatch(up.watch);
+    if (up.watch) return this.#startWatch(up.watch, up.sendsReceipts);
     return Promise.resolve(err("bad_request", "the node stream does not know this request"));
   }
 
@@ -193,10 +191,10 @@ export class NodeStream {
     return reported.ok ? ok(undefined) : reported;
   }
 
-  async #startWatch(credentials: NodeCredentials): Promise<Result<undefined>> {
+  async #startWatch(credentials: NodeCredentials, sendsReceipts: boolean): Promise<Result<undefined>> {
     const watched = await this.#options.nodes.watch(credentials.nodeId, secretOf(credentials), (batch) => {
-      if (this.#waitingBytes > WAITING_BYTES_MAX) return this.end(err("too_many", UNREAD));
-      for (const allocations of splitPush(batch)) this.#write({ allocations });
+      this.#outbox.isPaced ||= sendsReceipts;
+      this.#outbox.sendInOrder(splitPush(batch).map((allocations) => ({ allocations })));
     });
     if (!watched.ok) return watched;
     // The stream may have ended during the `await`, possibly because the first batch could not be sent.
@@ -208,24 +206,6 @@ export class NodeStream {
       this.#registration = this.#proven(credentials.nodeId, this);
     }
     return ok(undefined);
-  }
-
-  #write(down: Partial<NodeDown>): boolean {
-    if (this.#hasEnded) return false;
-    if (this.#stream.writableLength >= WAITING_MAX) {
-      this.end(err("too_many", UNREAD));
-      return false;
-    }
-    // `encodeShortLived` returns a part of a large shared buffer, which a queued message would keep in memory. It is
-    // therefore used only while nothing is queued.
-    const encode = this.#stream.writableLength === 0 ? encodeShortLived : encodeBinary;
-    const bytes = encode(NodeDown, empty(NodeDown, down));
-    assert(bytes.length > 0 || down.callId === 0, "an answer names its call");
-    this.#waitingBytes += bytes.length;
-    this.#stream.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), () => {
-      this.#waitingBytes -= bytes.length;
-    });
-    return true;
   }
 }
 
