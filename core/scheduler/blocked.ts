@@ -7,7 +7,7 @@ import type { Decision } from "./schedule.ts";
  * be scheduled if its evaluation did not fit into a log entry.
  */
 const EXPLANATIONS_LENGTH_MAX = 128 * 1024;
-/** The same applies to the classes of nodes. A class that is left out only causes a needless retry. */
+/** The maximum number of node classes in an evaluation. A class that is left out only causes a needless retry. */
 const CLASSES_MAX = 5000;
 
 /**
