@@ -24,6 +24,17 @@ const NODES_MAX = 100;
 /** A placeholder id for the evaluation of the dry run. It is never shown. */
 const NO_ID = "00000000-0000-0000-0000-000000000000";
 
+const BROKEN = "The job has allocations that are unhealthy or have failed.";
+/** The summaries for a job that is not well although enough allocations count as running. The first match applies. */
+const TROUBLES: readonly (readonly [JobWait["kind"], string])[] = [
+  ["node-connection", "The job was last reported as running, but a node is not connected."],
+  ["task-paused", "The job has paused tasks."],
+  ["task-restart", "The job has a task that has exited."],
+  ["check", "The job runs, but a check does not pass."],
+  ["reschedule", BROKEN],
+  ["failed", BROKEN],
+];
+
 type Steps<T> = Generator<undefined, T, undefined>;
 
 /** The part of a job that a caller asks about. */
@@ -117,13 +128,8 @@ function* summaryOf(situation: Situation, waits: readonly JobWait[]): Steps<stri
   if (unplaced > 0) return `${unplaced} of ${allocationsText(wanted)} ${unplaced === 1 ? "has" : "have"} no place.`;
   if (wanted === 0) return isSystemJob(job) ? "No node may run the job now." : "The job asks for no allocations.";
   if (job.type !== "service" && complete > 0 && complete >= wanted) return yield* endSummaryOf(store, wantedSlots);
-  if (running >= wanted && waits.some(({ kind }) => kind === "node-connection"))
-    return "The job was last reported as running, but a node is not connected.";
-  if (running >= wanted && waits.some(({ kind }) => kind === "task-paused")) return "The job has paused tasks.";
-  if (running >= wanted && waits.some(({ kind }) => kind === "task-restart"))
-    return "The job has a task that has exited.";
-  if (running >= wanted && waits.some(({ kind }) => kind === "check"))
-    return "The job runs, but its rollout waits for a check.";
+  const trouble = TROUBLES.find(([kind]) => waits.some((wait) => wait.kind === kind));
+  if (running >= wanted && trouble) return trouble[1];
   if (wanted === 1) return running === 1 ? "The only allocation runs." : "The only allocation does not run.";
   if (running >= wanted)
     return `All ${allocationsText(wanted)} run${waits.length === 0 ? "" : ", but changes are still to come"}.`;

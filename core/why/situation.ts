@@ -55,10 +55,10 @@ export function allocationsText(count: number): string {
 }
 
 /**
- * Formats a `drover` command for a job. It includes `-namespace` unless the job is in the default namespace. `verb` may
+ * Formats a `drover` command for a job or one of its allocations. It includes `-namespace` unless the job is in the default namespace. `verb` may
  * contain options.
  */
-export function jobCommand(verb: string, { id, namespace }: Job, rest = ""): string {
+export function jobCommand(verb: string, { id, namespace }: Pick<Job, "id" | "namespace">, rest = ""): string {
   const place = namespace === "default" ? "" : ` -namespace ${namespace}`;
   return `\`drover ${verb}${place} ${id}${rest}\``;
 }

@@ -1,8 +1,8 @@
 import { shortId } from "#core/base";
 import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, type TaskEvent } from "#core/model";
 import { empty } from "#core/schema";
-import { readAllocationStub, type Store } from "#core/store";
-import { clipped, type Situation, taskArguments } from "./situation.ts";
+import { readAllocationStub, servicesAt, type Store } from "#core/store";
+import { clipped, jobCommand, type Situation, taskArguments } from "./situation.ts";
 
 /**
  * The maximum number of allocations that are examined for failing checks and restarts, because decoding their task
@@ -40,7 +40,7 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
   for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
     const { id, namespace, taskGroup, taskStates } = readAllocationStub(store, slot, PARTS);
     for (const [name, state] of Object.entries(taskStates ?? {})) {
-      const [exit, restart] = state?.events?.slice(-2) ?? [];
+      const [exit, restart] = state?.events?.filter(({ type }) => type !== "Alloc Unhealthy").slice(-2) ?? [];
       if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
       const task = clipped(name);
       const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
@@ -48,6 +48,20 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
       const remedy = `Read its errors with \`drover alloc logs -stderr ${target}\`.`;
       return [empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy })];
     }
+  }
+  return [];
+}
+
+/** Reports one instance of a native service that is not ready, whether or not a rollout waits for it. */
+export function serviceWaits({ store: { allocations }, job, slots }: Situation): JobWait[] {
+  const running = slots.filter((slot) => allocations.isLiveAt(slot) && allocations.clientAt(slot) === "running");
+  for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
+    const service = servicesAt(allocations, slot).find(({ notReady }) => notReady);
+    if (!service) continue;
+    const id = shortId(allocations.idAt(slot));
+    const message = `A check of service ${JSON.stringify(clipped(service.name))} does not pass in allocation ${id}.`;
+    const remedy = `Read its output with ${jobCommand("alloc checks", { id, namespace: job.namespace })}.`;
+    return [empty(JobWait, { kind: "check", group: allocations.groupAt(slot), message, remedy })];
   }
   return [];
 }

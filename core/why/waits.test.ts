@@ -6,6 +6,7 @@ import {
   type JobExplanation,
   MAX_RUN_EXCEEDED,
   newEvaluation,
+  OfferedService,
   ParameterizedJobConfig,
   PeriodicConfig,
   ReschedulePolicy,
@@ -281,15 +282,18 @@ test.each([
 });
 
 /** Explains a rollout whose only task is in this state and has these events. */
-function askAfter(state: "pending" | "running", events: readonly Partial<TaskEvent>[]): string[] {
+function askAfter(state: "pending" | "running", events: readonly Partial<TaskEvent>[], more: object = {}): string[] {
   const update = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 60e9 });
-  const services = [empty(Service, { name: "web", provider: "consul" })];
+  const services = [
+    empty(Service, { name: "web", provider: "consul" }),
+    empty(Service, { name: "api", provider: "nomad" }),
+  ];
   const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ update, services })] })]);
   book.run();
   const taskStates = { main: empty(TaskState, { state, events: events.map((event) => empty(TaskEvent, event)) }) };
   const blank = { clientDescription: "", deploymentStatus: null, networkStatus: null, services: null };
   const ids = book.slots().map((slot) => book.store.allocations.idAt(slot));
-  const reports = ids.map((id) => packReport({ ...blank, id, clientStatus: state, taskStates }));
+  const reports = ids.map((id) => packReport({ ...blank, id, clientStatus: state, taskStates, ...more }));
   book.apply({ name: "nodeReports", payload: { nodes: [{ nodeId: sampleNode(1).id, reports }], evaluations: [] } });
   return linesOf(explain(book.store, START_MS));
 }
@@ -298,9 +302,25 @@ test("a rollout that waits for a Consul check is explained with the event about 
   const details = { [FAILING_CHECK_DETAIL]: "alive" };
   expect(askAfter("running", [])).toEqual(["The only allocation runs."]);
   expect(askAfter("running", [{ type: "Task hook message", displayMessage: "It is critical", details }])).toEqual([
-    "The job runs, but its rollout waits for a check.",
+    "The job runs, but a check does not pass.",
     expect.stringContaining("The rollout waits for allocation ID, which reported: It is critical"),
   ]);
+});
+
+test("a service whose check does not pass is named", () => {
+  const withService = (notReady: boolean) => ({ services: [empty(OfferedService, { name: "api", notReady })] });
+  expect(askAfter("running", [], withService(false))).toEqual(["The only allocation runs."]);
+  expect(askAfter("running", [], withService(true))).toEqual([
+    "The job runs, but a check does not pass.",
+    'A check of service "api" does not pass in allocation ID. Read its output with `drover alloc checks ID`.',
+  ]);
+});
+
+test("an unhealthy allocation is not summarised as running", () => {
+  const deploymentStatus = { healthy: false, timestampMs: START_MS, canary: false, modifyIndex: 0 };
+  expect(askAfter("running", [], { deploymentStatus })[0]).toBe(
+    "The job has allocations that are unhealthy or have failed.",
+  );
 });
 
 test("a task that waits for its restart is explained with its exit code", () => {
@@ -309,6 +329,7 @@ test("a task that waits for its restart is explained with its exit code", () => 
     "The job has a task that has exited.",
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
   ]);
+  expect(askAfter("running", [...events, { type: "Alloc Unhealthy" }])[0]).toBe("The job has a task that has exited.");
   expect(askAfter("running", [...events, { type: "Started" }])).toEqual(["The only allocation runs."]);
 });
 

@@ -15,7 +15,7 @@ import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
-import { checkWaits, restartWaits, startObstacleAt } from "./task-reports.ts";
+import { checkWaits, restartWaits, serviceWaits, startObstacleAt } from "./task-reports.ts";
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
@@ -95,6 +95,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     deploymentWaits,
     regionWaits,
     checkWaits,
+    serviceWaits,
     connectionWaits,
     startingWaits,
     pausedTaskWaits,
