@@ -81,6 +81,8 @@ export class TaskMachine {
   /** True from `rewind` until this task has started again. In that time it waits for its lifecycle stage once more. */
   #isRewound: boolean;
   #skipsShutdownDelay = false;
+  /** The run whose shutdown delay this agent has begun. The delay of a previous agent has no timer any more. */
+  #delayedRun: number | undefined;
   /** A previous agent's run that the driver has not recovered yet. It may have exited, so a pause must wait. */
   #unconfirmedRun: number | undefined;
   #effects: TaskEffect[] = [];
@@ -185,7 +187,7 @@ export class TaskMachine {
     this.#effects = [];
     this.#unconfirmedRun = undefined;
     if (this.#phase === "starting") return this.step({ kind: "started", run: this.#run }, nowMs);
-    if (!this.hasProcess) return this.#effects;
+    if (!this.hasProcess || (this.#phase === "delaying" && this.#delayedRun === this.#run)) return this.#effects;
     if (this.#isEnding || this.#phase !== "running") this.#sendKill();
     else if (isTaskPaused(this.#state)) this.#beginKill(nowMs);
     else if (this.#isRestartAsked) this.#stopForRestart();
@@ -426,6 +428,7 @@ export class TaskMachine {
     const delayNs = this.#spec.shutdownDelayNs;
     if (delayNs === 0 || this.#skipsShutdownDelay) return this.#announceKill(nowMs);
     this.#phase = "delaying";
+    this.#delayedRun = this.#run;
     this.#emit(events.shutdownDelay(delayNs), nowMs);
     this.#arm("shutdown-delay", delayNs / 1e6);
   }

@@ -14,3 +14,4 @@ export {
 } from "./client.ts";
 export { Crowd } from "./crowd.ts";
 export { startedTaskDetails } from "./crowd-node.ts";
+export { allocEnvironment } from "./alloc-environment.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { err, type Logger, ok, Prng, Secret } from "#core/base";
+import { err, type Logger, ok } from "#core/base";
 import {
   Allocation,
   type Job,
@@ -15,18 +15,10 @@ import {
 import { events } from "#core/runner";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
-import { defaultArtifactSettings, Downloader } from "#client/artifact";
-import { Prober } from "#client/checks";
-import { NodeDevices } from "#client/device";
 import type { Driver, RunWatcher } from "#client/driver/contract";
-import { NodeVolumes } from "#client/volume";
 import { sleep } from "#client/waiting";
-import { Disks } from "#client/migration";
-import { defaultNetwork, Networks } from "#client/network";
-import { ManualTime } from "#test/clients";
+import { allocEnvironment, ManualTime } from "#test/clients";
 import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
-import { Outages } from "#client/outages";
-import { AgentConsul } from "#client/consul";
 import { taskApi } from "./hooks/task-api.ts";
 import type { TaskRunner } from "./task-runner.ts";
 
@@ -38,56 +30,7 @@ const quiet: Logger = { log: () => undefined, child: () => quiet };
 
 /** Runs an allocation, or continues the one that an earlier agent has left in the folder. */
 function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob(), boot = "first"): AllocRunner {
-  const environment = {
-    clock: time,
-    sinceBoot: () => ({ boot, uptimeMs: time.monotonicMs() }),
-    timers: time,
-    random: new Prng(1),
-    logger: quiet,
-    drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
-    signIdentity: () => Promise.reject(new Error("these tasks have no identities")),
-    serveTask: () => undefined,
-    consul: new AgentConsul("test", [], {
-      clock: time,
-      timers: time,
-      random: new Prng(1),
-      logger: quiet,
-      outages: new Outages(time, quiet),
-    }),
-    devices: new NodeDevices([], quiet),
-    usableDrivers: new Set(["raw_exec"]),
-    outages: new Outages(time, quiet),
-    wantedCheck: { isDue: false, run: () => Promise.resolve() },
-    turn: () => Promise.resolve(),
-    prober: new Prober(time, time),
-    volumes: new NodeVolumes({
-      config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },
-      stateDirectory: folder,
-      hostEnv: {},
-      identity: { id: "", secretId: new Secret("") },
-      readApi: () => Promise.reject(new Error("these tasks have no CSI volumes")),
-      clock: time,
-      random: new Prng(1),
-      timers: time,
-      logger: quiet,
-    }),
-    disks: new Disks({ clock: time, timers: time, signal: AbortSignal.abort(), async *ask() {} }),
-    networks: new Networks({
-      config: defaultNetwork,
-      stateDirectory: folder,
-      drivers: new Map(),
-      timers: time,
-      logger: quiet,
-    }),
-    allocDirectory: folder,
-    stateDirectory: folder,
-    region: "global",
-    downloader: new Downloader(defaultArtifactSettings, time),
-    templates: () => Promise.reject(new Error("the job has no templates")),
-    maxKillTimeoutNs: () => 30e9,
-    hostEnv: {},
-    node: () => sampleNode(1),
-  };
+  const environment = allocEnvironment({ folder, driver, time, boot, node: sampleNode(1), logger: quiet });
   const known = { id: "11111111-0000-4000-8000-000000000000", name: "web.web[0]", taskGroup: "web", job };
   const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
   const store = new AllocStore({ stateDirectory: folder, timers: time, logger: quiet });
@@ -144,6 +87,33 @@ test("an agent that stops while it takes over a task does not ask about the task
   runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", recover }, time).detach();
   await time.pass(10_000);
   expect(asked).toBe(1);
+});
+
+test.each([
+  ["gets one signal", 0, true, 0],
+  ["gets its signal later if the driver does not know it yet", 0, false, 2],
+  ["keeps its shutdown delay", 4, true, 4],
+])("a task that is stopped while it is being taken over %s", async (_, delaySeconds, isKnownAtOnce, second) => {
+  const time = new ManualTime();
+  await time.pass(1_000);
+  const tasks = [sampleTask({ shutdownDelayNs: delaySeconds * 1e9, killTimeoutNs: 20e9 })];
+  const job = sampleJob({ taskGroups: [sampleGroup({ tasks })] });
+  const delivered: number[] = [];
+  const seconds = (): number => Math.floor((time.nowMs() - stoppedMs) / 1000);
+  const driver: Partial<Driver> = {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: async () => ({ ok: true, pid: 1 }),
+    recover: () => sleep(time, 2_000).then(() => ok({ pid: 1 })),
+    signal: async () => (isKnownAtOnce || seconds() >= 2 ? ok(void delivered.push(seconds())) : err("not_found", "")),
+  };
+  const begun = runWith(driver, time, job);
+  await time.pass(1_000);
+  begun.detach();
+  const stoppedMs = time.nowMs();
+  runWith(driver, time, job).stop(false);
+  for (let step = 0; step < 20; step++) await time.pass(500);
+  expect(delivered).toEqual([second]);
 });
 
 test("the kill timeout of a task begins when its kill signal has been delivered", async () => {

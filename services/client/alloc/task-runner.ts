@@ -23,6 +23,7 @@ import { hookList } from "./hooks/list.ts";
 import { resumeHooks } from "./hooks/takeover.ts";
 import { activeTemplates } from "./hooks/templates.ts";
 import type { SharedRun } from "./hooks/shared-run.ts";
+import { KillSignals } from "./kill-signals.ts";
 import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
 import type { NamedTimers } from "./named-timers.ts";
 import type { AllocProxies } from "./proxies.ts";
@@ -36,7 +37,6 @@ import type { AllocStore } from "./store.ts";
 const TASK_IS_OVER = new DOMException("The task is ending", "AbortError");
 
 const RECOVER_EVERY_MS = 1_000;
-const KILL_EVERY_MS = 1_000;
 const NO_ROOM = {
   message: "the node cannot record that the task runs; its disk may be full, and the agent's log has the reason",
   recoverable: true,
@@ -67,10 +67,7 @@ export class TaskRunner implements TaskControl {
   readonly #waitingForRun: ((runId: string | undefined) => void)[] = [];
   readonly #resources: Disposable[] = [];
   #released: Promise<void> = Promise.resolve();
-  /** Resolves when the driver has delivered the latest signal, or has failed to. */
-  #signalled: Promise<void> = Promise.resolve();
-  #latestSignal = "";
-  #killDelayMs = 0;
+  readonly #killSignals: KillSignals;
   /** A failure that a hook has reported after the task had already exited. */
   #lateFailure: EventDraft | undefined;
   /** A run that may already have a process, which only its start can find. */
@@ -81,6 +78,8 @@ export class TaskRunner implements TaskControl {
   constructor(machine: TaskMachine, host: TaskHost) {
     this.#machine = machine;
     this.#host = host;
+    const armTimeout = (delayMs: number): void => this.#arm("kill", delayMs);
+    this.#killSignals = new KillSignals({ machine, task: this, host, armTimeout });
   }
 
   get name(): string {
@@ -199,16 +198,16 @@ export class TaskRunner implements TaskControl {
       case "start":
         return void (this.#needsConfirmation(effect.run) ? this.#startIfWanted(effect.run) : this.#start(effect.run));
       case "signal":
-        this.#latestSignal = effect.signal;
-        this.#signalled = this.#signal(effect.run, effect.signal);
-        return;
+        return this.#killSignals.send(effect.run, effect.signal);
       case "recover":
         this.#isUnsure = true;
         return void this.#recover(effect.run, false);
       case "release":
         return this.#release(effect.run);
       case "arm":
-        return effect.timer === "kill" ? void this.#armKill(effect.delayMs) : this.#arm(effect.timer, effect.delayMs);
+        return effect.timer === "kill"
+          ? void this.#killSignals.armTimeout(effect.delayMs)
+          : this.#arm(effect.timer, effect.delayMs);
       case "disarm":
         return timers.disarm(`${this.name}/${effect.timer}`);
     }
@@ -219,14 +218,6 @@ export class TaskRunner implements TaskControl {
       // A kill would make a task that has ended during its delay count as interrupted. Its exit is reported next.
       if (timer !== "shutdown-delay" || !this.hasUnreportedExit) this.#feed({ kind: "timer", timer });
     });
-  }
-
-  /** Counts the kill timeout from the delivery of the kill signal, so that a slow driver does not use it up. */
-  async #armKill(delayMs: number): Promise<void> {
-    const run = this.#machine.liveRun;
-    this.#killDelayMs = delayMs;
-    await this.#signalled;
-    if (this.#machine.liveRun === run) this.#arm("kill", delayMs);
   }
 
   /**
@@ -363,27 +354,6 @@ export class TaskRunner implements TaskControl {
       logger.log("error", `task ${this.name} could not be started: ${message}`, { stack: (error as Error).stack });
       return { ok: false, failure: { message: `the client cannot start the task: ${message}`, recoverable: false } };
     }
-  }
-
-  /**
-   * Tells the task to end. SIGKILL is repeated until it is delivered, because nothing else would end the task. Another
-   * signal is repeated only if the system has refused it, because many programs skip their cleanup at the second one.
-   */
-  async #signal(run: number, signal: string, isRepeated = false): Promise<void> {
-    const { logger, timers } = this.#host;
-    const { driver } = this;
-    const timeoutMs = signal === "SIGKILL" ? 0 : this.#machine.spec.killTimeoutNs / 1e6;
-    const sent = await (driver.stop?.(this.runId(run), signal, timeoutMs) ?? driver.signal(this.runId(run), signal));
-    const isWanted = (): boolean => this.#machine.liveRun === run && this.#latestSignal === signal;
-    // So far, the timeout has only limited the attempts. The task's own time begins now.
-    if (sent.ok && isRepeated && signal !== "SIGKILL" && isWanted()) this.#arm("kill", this.#killDelayMs);
-    if (sent.ok || sent.failure.code === "not_found") return;
-    if (!isRepeated)
-      logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);
-    if ((signal !== "SIGKILL" && sent.failure.code !== "io") || !isWanted()) return;
-    timers.arm(`${this.name}/kill-again`, KILL_EVERY_MS, () => {
-      if (isWanted()) void this.#signal(run, signal, true);
-    });
   }
 
   async #recover(run: number, isRepeated: boolean): Promise<void> {
