@@ -1,4 +1,4 @@
-import type { Node } from "#core/model";
+import { type Node, PORT_MAX } from "#core/model";
 
 export const DEFAULT_HOST_NETWORK = "default";
 const DYNAMIC_MIN_DEFAULT = 20_000;
@@ -29,8 +29,8 @@ export function nodeAddressesOf(node: Node): NodeAddresses {
     ip: networks[0]?.ip ?? "",
     all: all.length === 0 ? [""] : all,
     dynamicAddress: all[0] ?? "",
-    dynamicPortMin: node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT,
-    dynamicPortMax: node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT,
+    dynamicPortMin: Math.max(1, node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT),
+    dynamicPortMax: Math.min(PORT_MAX, node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT),
   };
 }
 

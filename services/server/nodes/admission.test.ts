@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { NetworkResource, NodeNetworkAddress, NodeNetworkResource, NodeResources } from "#core/model";
+import { empty } from "#core/schema";
 import { nodeWithDevices, sampleGpus, sampleNode } from "#test/models";
 import { admitNode } from "./admission.ts";
 
@@ -21,4 +23,23 @@ test.each([
   const ids = Array.from({ length: instances }, (_, at) => at).join(" ");
   const devices = Array.from({ length: models }, (_, at) => sampleGpus(`t${at}`, ids));
   expect(admitNode(nodeWithDevices(1, ...devices)).ok).toBe(isAdmitted);
+});
+
+const long = "1".repeat(65);
+const cpu = { cpuShares: 4000, totalCpuCores: 2, reservableCpuCores: [0, 1] };
+const withAddresses = (all: string[]) => ({
+  nodeNetworks: [
+    empty(NodeNetworkResource, { addresses: all.map((address) => empty(NodeNetworkAddress, { address })) }),
+  ],
+});
+
+test.each<[string, Partial<NodeResources>, string]>([
+  ["a long name of an interface", { networks: [empty(NetworkResource, { device: long })] }, "Networks"],
+  ["a long address", withAddresses([long]), "Networks"],
+  ["too many addresses", withAddresses(Array.from({ length: 4097 }, () => "::1")), "Networks"],
+  ["an impossible speed", { cpu: { ...cpu, cpuShares: 2 ** 52 } }, "Cpu"],
+  ["an impossible core", { cpu: { ...cpu, reservableCpuCores: [-1] } }, "Cpu"],
+])("a node with %s is refused, because placements would contain this value", (_, known, field) => {
+  const admitted = admitNode(sampleNode(1, { nodeResources: empty(NodeResources, known) }));
+  expect(admitted).toMatchObject({ failure: { field: `NodeResources.${field}` } });
 });

@@ -1,11 +1,16 @@
 import { err, isUuid, ok, type Result } from "#core/base";
-import { type Node, nodeDeviceLimits, nodeEligibilities } from "#core/model";
+import { type Node, nodeDeviceLimits, nodeEligibilities, type NodeResources } from "#core/model";
 
 /**
  * The maximum length of a node's name, datacenter, class and pool. These become part of evaluations. With a longer one,
  * the evaluation of any job could exceed the size of a log entry, and the job would never be scheduled.
  */
 const NAME_LENGTH_MAX = 512;
+/** The maximum length of an address, or of the name of a network interface. */
+const ADDRESS_LENGTH_MAX = 64;
+const ADDRESSES_MAX = 4096;
+const CORES_MAX = 16_384;
+const CPU_MAX_MHZ = 2 ** 32;
 const names = [
   ["Datacenter", "datacenter"],
   ["NodeClass", "nodeClass"],
@@ -22,7 +27,29 @@ export function admitNode(node: Node): Result<void> {
     if (node[name].length > NAME_LENGTH_MAX) return refuse(field, `it must have at most ${NAME_LENGTH_MAX} characters`);
   if (!nodeEligibilities.includes(node.schedulingEligibility))
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
-  const models = node.nodeResources?.devices ?? [];
+  return node.nodeResources ? admitResources(node.nodeResources) : ok(undefined);
+}
+
+/**
+ * Checks the values that the scheduler copies into placements. A placement that cannot be stored would be tried on the
+ * same node again and again, so that the job would never reach another one.
+ */
+function admitResources({ cpu, devices, networks, nodeNetworks }: NodeResources): Result<void> {
+  const addresses = [
+    ...(networks ?? []).flatMap(({ device, ip }) => [device, ip]),
+    ...(nodeNetworks ?? []).flatMap((network) => network.addresses ?? []).map(({ address }) => address),
+  ];
+  if (addresses.length > ADDRESSES_MAX || addresses.some(({ length }) => length > ADDRESS_LENGTH_MAX))
+    return refuse(
+      "NodeResources.Networks",
+      `it must have at most ${ADDRESSES_MAX} interfaces and addresses, of at most ${ADDRESS_LENGTH_MAX} characters each`,
+    );
+  if (cpu.cpuShares < 0 || cpu.cpuShares > CPU_MAX_MHZ)
+    return refuse("NodeResources.Cpu", `it must have 0 to ${CPU_MAX_MHZ} MHz`);
+  const cores = cpu.reservableCpuCores ?? [];
+  if ([cpu.totalCpuCores, cores.length, ...cores].some((each) => each < 0 || each > CORES_MAX))
+    return refuse("NodeResources.Cpu", `the number of cores and their ids must be between 0 and ${CORES_MAX}`);
+  const models = devices ?? [];
   const instances = models.reduce((sum, model) => sum + (model.instances?.length ?? 0), 0);
   if (models.length > nodeDeviceLimits.models || instances > nodeDeviceLimits.instances)
     return refuse(
