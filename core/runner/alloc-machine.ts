@@ -330,13 +330,21 @@ export class AllocMachine {
   }
 
   #isDue(task: TaskMachine): boolean {
+    // After a reboot, an earlier task looks as if it ran until its driver has reported otherwise.
+    const isKnown = (other: TaskMachine): boolean => !task.isRewound || !this.#mayHaveExited(other);
     switch (task.spec.stage) {
       case "prestart":
         return true;
       case "main":
-        return this.#every((other) => other.spec.stage === "prestart", isPrestartDone);
+        return this.#every(
+          (other) => other.spec.stage === "prestart",
+          (other) => isKnown(other) && isPrestartDone(other),
+        );
       case "poststart":
-        return this.#every((other) => other.spec.stage === "main", isUp);
+        return this.#every(
+          (other) => other.spec.stage === "main",
+          (other) => isKnown(other) && isUp(other),
+        );
       case "poststop":
         return this.#every((other) => other.spec.stage !== "poststop");
     }

@@ -78,7 +78,7 @@ export class TaskMachine {
   #isRestartAsked: boolean;
   /** True if the restart was asked for because the task is unhealthy. */
   #isFailing: boolean;
-  /** True from `rewind` until this task has started again. In that time it waits for its lifecycle stage once more. */
+  /** True from `rewind` or a reboot until this task has started again. It waits for its lifecycle stage once more. */
   #isRewound: boolean;
   #skipsShutdownDelay = false;
   /** The run whose shutdown delay this agent has begun. The delay of a previous agent has no timer any more. */
@@ -341,6 +341,7 @@ export class TaskMachine {
     const hasFinished = !wasSignaled && isSuccess(exit) && !this.#spec.restart.onSuccess;
     if (this.#phase !== "running" && !hasFinished) return this.#stoppedForPause();
     if (this.#isRestartAsked) return this.#restartAsAsked(nowMs);
+    this.#isRewound = exit.isReboot === true;
     if (exit.isReboot) return this.#ended("reboot", nowMs);
     this.#ended(isSuccess(exit) ? "success" : "failure", nowMs);
   }
@@ -387,8 +388,13 @@ export class TaskMachine {
     this.#phase = "backoff";
     this.#countRestart(reason, delayNs, nowMs);
     this.#restartDueMs = nowMs + Math.ceil(delayNs / 1e6);
-    if (delayNs === 0) this.#launchAgain();
+    if (delayNs === 0) this.#endBackoff();
     else this.#arm("restart", delayNs / 1e6);
+  }
+
+  #endBackoff(): void {
+    if (this.#isRewound) this.#phase = "waiting";
+    else this.#launchAgain();
   }
 
   /** Prepares the directory again, because the last run may have damaged it. */
@@ -398,7 +404,7 @@ export class TaskMachine {
   }
 
   #timer(timer: TaskTimer, nowMs: number): void {
-    if (timer === "restart" && this.#phase === "backoff") this.#launchAgain();
+    if (timer === "restart" && this.#phase === "backoff") this.#endBackoff();
     if (timer === "shutdown-delay" && this.#phase === "delaying") this.#announceKill(nowMs);
     if (timer === "kill" && this.#phase === "killing") this.#signal(FORCE_KILL);
     if (timer === "kill" && this.#phase === "running" && this.#isRestartAsked) this.#signal(FORCE_KILL);
