@@ -92,10 +92,11 @@ export class Allocations {
   /**
    * Whether a finished allocation may be removed now. It must stay while a waiting replacement needs its data. It must
    * also stay until the servers know that it has ended. Otherwise they would list it as running, and this node would
-   * start it again.
+   * start it again. Telling a region that has forgotten it is not enough, because the real state may be restored.
    */
   #isRemovable(allocId: string): boolean {
     if (this.#destroying.has(allocId) || this.#waiting.has(allocId)) return false;
+    if (this.#options.region.isForgotten(allocId) && !this.#runners.get(allocId)?.isStopping) return false;
     return this.#unwanted.has(allocId) || this.#options.hasToldEnd(allocId);
   }
 

@@ -165,7 +165,7 @@ export class RegionMemory {
       "error",
       `the region does not know ${allocations(this.#forgotten.size)} of this node: its servers have lost their state, or have gone back to an older one. Their tasks keep running, and their files are kept`,
       {
-        hint: "restore the data directory of the servers; or register the jobs again, stop this agent, and end the old tasks with `drover agent stop-tasks`",
+        hint: "restore the data directory of the servers; or stop this agent, end the old tasks with `drover agent stop-tasks`, and register the jobs again",
       },
     );
   }

@@ -1,5 +1,5 @@
 /** These tests check that a node keeps its tasks if its servers come back without their state. */
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type ClientConfig, ClientNode, stopTasks } from "#client/node";
@@ -97,6 +97,39 @@ test("a forgotten allocation that was stopped with stop-tasks does not start aga
   const runner = client.allocations.get(ID);
   await eventually("it is over", () => runner?.isDone);
   expect([runner?.report.status.status, runner?.report.taskStates["main"]?.restarts]).toEqual(["complete", 0]);
+});
+
+/** Lets batch work finish while the node is with a region that has lost its state. */
+async function finishWhileForgotten(): Promise<typeof allocation> {
+  const gate = join(config.stateDirectory, "gate");
+  const task = shellTask("main", `until [ -e ${gate} ]; do sleep 0.05; done`);
+  const work = allocationOf("00000000-0000-4000-8000-000000000002", jobOf("work", "batch", [task]));
+  servers.place(work);
+  await eventually("the work runs", () => servers.updates.get(work.id)?.clientStatus === "running");
+  await meet(new RememberingServers("second"), { ...lease, known: false });
+  writeFileSync(gate, "");
+  await eventually("the work is done", () => client.allocations.get(work.id)?.isDone);
+  await meet(new RememberingServers("second"), lease);
+  rmSync(gate);
+  return work;
+}
+
+test("forgotten work that has finished is kept until the restored region knows of its end", async () => {
+  const work = await finishWhileForgotten();
+  expect(await client.garbage.collectAll()).toBe(0);
+  const restored = new RememberingServers();
+  restored.place(work);
+  await meet(restored, lease);
+  expect(servers.updates.get(work.id)?.clientStatus).toBe("complete");
+  expect(await client.garbage.collectAll()).toBe(1);
+});
+
+test("forgotten work that has finished is collected after stop-tasks", async () => {
+  const work = await finishWhileForgotten();
+  await leaveRunning();
+  await stopTasks({ stateDirectory: config.stateDirectory, timers: realTimers, logger }, 30_000);
+  await open();
+  await eventually("it can be collected", () => client.allocations.endedIds.includes(work.id));
 });
 
 test("a region whose state was restored knows the allocation again, and can stop it", async () => {
