@@ -1,6 +1,6 @@
 import { type Random, slicesOf, uuidFrom } from "#core/base";
 import type { Command } from "#core/fsm";
-import { isBatchJob, newEvaluation } from "#core/model";
+import { type DrainStrategy, isBatchJob, newEvaluation } from "#core/model";
 import type { ChangeSet, JobCounts, Store } from "#core/store";
 import { movesOf, nodeStep } from "./next-moves.ts";
 
@@ -66,13 +66,29 @@ export class Drainer {
   }
 
   /** Shifts the deadlines after a jump of the wall clock, so that each drain keeps its remaining time. */
-  clockChanged({ nodes }: Store, jumpMs: number): void {
-    this.#nextLookMs = 0;
+  clockChanged(store: Store, jumpMs: number): void {
     this.#grace.untilMs += jumpMs;
+    this.#correct(store, ({ forceDeadlineMs }) => forceDeadlineMs + jumpMs);
+  }
+
+  /**
+   * Adapts the deadlines to a clock that is `aheadMs` ahead of the previous leader's. That leader may not have had the
+   * time for its own correction, so a deadline moves back only if it is further away than the drain's whole length.
+   */
+  clockReplaced(store: Store, aheadMs: number, nowMs: number): void {
+    this.#correct(store, ({ forceDeadlineMs, deadlineNs }) =>
+      Math.min(forceDeadlineMs + Math.max(0, aheadMs), nowMs + deadlineNs / 1e6),
+    );
+  }
+
+  #correct({ nodes }: Store, deadlineMsOf: (drain: DrainStrategy) => number): void {
+    this.#nextLookMs = 0;
     this.#misdated.clear();
     for (const slot of nodes.draining) {
-      const fromMs = nodes.at(slot)?.drainStrategy?.forceDeadlineMs ?? 0;
-      if (fromMs > 0) this.#misdated.set(nodes.idAt(slot), { fromMs, toMs: fromMs + Math.round(jumpMs) });
+      const drain = nodes.at(slot)?.drainStrategy;
+      if (!drain || drain.forceDeadlineMs <= 0) continue;
+      const [fromMs, toMs] = [drain.forceDeadlineMs, Math.round(deadlineMsOf(drain))];
+      if (toMs !== fromMs) this.#misdated.set(nodes.idAt(slot), { fromMs, toMs });
     }
   }
 

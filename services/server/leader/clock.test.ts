@@ -49,6 +49,14 @@ async function fail({ nodes, clock, store }: ManualLeader): Promise<void> {
   expect(await reported).toMatchObject({ ok: true });
 }
 
+/** Returns the slot of the allocation that has to leave. */
+async function drainWithinFourMinutes(server: ManualLeader): Promise<number> {
+  const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
+  const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [], evaluatedIndex: 0 };
+  await server.propose({ name: "nodeDrain", payload: { nodeId: sampleNode(1).id, spec, ...rest } });
+  return server.store.allocations.ofJob("default", "web")[0] as number;
+}
+
 function electWithClockAhead({ leader, clock }: ManualLeader, aheadMs: number): void {
   const previousOriginMs = clockOriginMs(clock);
   leader.lead(false);
@@ -74,13 +82,7 @@ describe("after a change of the wall clock, a leader", () => {
 
   test.each([1, -1])("keeps the remaining time of a drain, as does the next leader (%i day)", async (days) => {
     const server = await region();
-    const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
-    const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [] };
-    await server.propose({
-      name: "nodeDrain",
-      payload: { nodeId: sampleNode(1).id, spec, ...rest, evaluatedIndex: 0 },
-    });
-    const [slot] = server.store.allocations.ofJob("default", "web") as [number];
+    const slot = await drainWithinFourMinutes(server);
     await pass(server, MINUTE_MS);
     server.clock.adjust(days * DAY_MS);
     await pass(server, MINUTE_MS);
@@ -109,6 +111,20 @@ describe("after a change of the wall clock, a leader", () => {
     await pass(server, 10_000);
     expect(statusOf(server)).toBe("running");
   });
+
+  test.each([1, -1])(
+    "ends a drain in time if the previous leader was %i day ahead and corrected nothing",
+    async (days) => {
+      const server = await region();
+      const slot = await drainWithinFourMinutes(server);
+      server.leader.lead(false);
+      server.leader.lead(true, clockOriginMs(server.clock) + days * DAY_MS);
+      await pass(server, 3 * MINUTE_MS);
+      expect(server.store.allocations.desiredAt(slot)).toBe("run");
+      await pass(server, 2 * MINUTE_MS);
+      expect(server.store.allocations.desiredAt(slot)).toBe("stop");
+    },
+  );
 
   test("does not fail a rollout early if its clock is ahead of the previous leader's", async () => {
     const server = await region();

@@ -131,8 +131,7 @@ export class Duties {
     for (const node of store.nodes.values())
       this.#heartbeats.renew(node.id, isSilent(node.status) ? nowMs : nowMs + this.#options.failoverHeartbeatTtlMs);
     this.#launches.start(store);
-    this.#followClock();
-    this.#postponeDeadlines();
+    this.#inheritDeadlines();
     this.#tick();
     this.#ports.workReady();
   }
@@ -273,6 +272,15 @@ export class Duties {
       void this.#lose(nodeId);
     } while (this.#ports.clock.monotonicMs() < nowMs + LOSE_SLICE_MS);
     return false;
+  }
+
+  #inheritDeadlines(): void {
+    const { clock, store } = this.#ports;
+    const aheadMs = this.#jumps.takeMs();
+    this.#postponeDeadlines();
+    if (aheadMs === 0) return;
+    this.#deployments.clockChanged(store(), clock.nowMs());
+    this.#drainer.clockReplaced(store(), aheadMs, clock.nowMs());
   }
 
   #followClock(): void {

@@ -25,7 +25,7 @@ export class Leader {
 
   /**
    * Starts or ends the leader's duties. Call it with true once the leadership is established. The previous leader has
-   * recorded its deadlines by its own clock, so a difference from that clock is corrected like a jump.
+   * recorded its deadlines by its own clock, so they are corrected if this server's clock differs.
    */
   lead(isLeading: boolean, previousClockOriginMs?: number): void {
     if (isLeading === this.isLeading) return;

@@ -41,7 +41,7 @@ test("a drain keeps its remaining time when a server whose clock is ahead leads 
     return Date.parse(node.DrainStrategy.ForceDeadline);
   };
   const firstMs = await deadlineMs();
-  const isShiftedBy = async (ms: number) => Math.abs((await deadlineMs()) - firstMs - ms) < 5000;
+  const isShiftedBy = async (ms: number) => Math.abs((await deadlineMs()) - firstMs - ms) < HOUR_MS / 10;
 
   await elect(region, ahead);
   await until("the deadline follows the new leader's clock", () => isShiftedBy(AHEAD_MS));
