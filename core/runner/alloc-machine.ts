@@ -409,8 +409,9 @@ function hasBegun(task: TaskMachine): boolean {
   return (task.state.startedAtMs ?? 0) > 0;
 }
 
+/** A task that has run before and is outside its schedule now does not hold up the later stages. */
 function isUp(task: TaskMachine): boolean {
-  return hasBegun(task) && !task.isRewound;
+  return hasBegun(task) && (!task.isRewound || task.phase === "paused");
 }
 
 function isPrestartDone(task: TaskMachine): boolean {

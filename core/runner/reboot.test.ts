@@ -5,6 +5,8 @@ import type { TaskSpec } from "./spec.ts";
 
 const STAGES = ["prestart", "main", "poststart"] as const;
 const rules = { shutdownDelayNs: 0, maxRunDurationNs: 0 };
+/** Only a task with a schedule can be paused. */
+const hours = { includes: () => true } as unknown as NonNullable<TaskSpec["hours"]>;
 const exit = { code: -1, signal: 0, oomKilled: false, isReboot: true };
 
 function start(machine: AllocMachine, name: string, run: number): void {
@@ -15,7 +17,7 @@ function start(machine: AllocMachine, name: string, run: number): void {
 /** Returns an allocation with a running task in each stage, as the first agent after a reboot finds it. */
 function afterReboot(delayNs: number): AllocMachine {
   const restart = { attempts: 0, intervalNs: 0, delayNs, mode: "fail", onSuccess: true } as const;
-  const common = { leader: false, killSignal: "SIGINT", killTimeoutNs: 5e9, shutdownDelayNs: 0, restart };
+  const common = { leader: false, killSignal: "SIGINT", killTimeoutNs: 5e9, shutdownDelayNs: 0, restart, hours };
   const specs = STAGES.map((stage): TaskSpec => ({ ...common, name: stage, stage, sidecar: stage !== "main" }));
   const before = new AllocMachine(specs, rules, new Prng(1), 1);
   before.begin(1);
@@ -38,6 +40,14 @@ test.each([0, 15e9])("after a reboot, tasks with a delay of %i ns start in the o
   expect(phasesOf(machine)).toEqual(["running", "preparing", "waiting"]);
   start(machine, "main", 2);
   expect(phasesOf(machine)).toEqual(["running", "running", "preparing"]);
+});
+
+test("a sidecar that is paused after a reboot does not hold up the main task", () => {
+  const machine = afterReboot(0);
+  machine.overrideSchedule("prestart", "force_pause", 2);
+  for (const name of STAGES) machine.step(name, { kind: "exited", exit }, 2);
+  machine.step("prestart", { kind: "prepared" }, 2);
+  expect(phasesOf(machine)).toEqual(["paused", "preparing", "waiting"]);
 });
 
 test("a stop ends the tasks that wait for their stage after a reboot", () => {
