@@ -4,10 +4,12 @@ import { chmod, type FileHandle, open, readdir, rename, rm, rmdir, unlink } from
 import { platform } from "node:os";
 import { PATH_ONLY } from "#client/confined";
 
-/** The maximum number of passes, each of which removes one level of the tree. */
-const PASSES_MAX = 1_000_000;
-/** The maximum number of passes that find no deeper level. It ends the removal if a task keeps adding files. */
-const FLAT_PASSES_MAX = 1000;
+/**
+ * Each pass removes one level of the tree. The removal gives up when both of these limits are exceeded, which also ends
+ * it if a task keeps adding files.
+ */
+const PASSES_MAX = 1000;
+const REMOVAL_MAX_MS = 120_000;
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 const OWNER_MODE = 0o700;
 
@@ -19,19 +21,16 @@ const OWNER_MODE = 0o700;
  */
 export async function removeTree(root: string): Promise<void> {
   if (platform() !== "linux") return rm(root, { recursive: true, force: true, maxRetries: 5 });
-  for (let pass = 0, flatPasses = 0; pass < PASSES_MAX && flatPasses < FLAT_PASSES_MAX; pass++) {
+  const endMs = performance.now() + REMOVAL_MAX_MS;
+  for (let pass = 0; pass < PASSES_MAX || performance.now() < endMs; pass++) {
     if (await tryRemove(root)) return;
-    if (!(await inFolder(root, removeLevel))) flatPasses++;
+    await inFolder(root, removeLevel);
   }
   throw new Error("a process still writes there, or the folders are nested too deeply");
 }
 
-/**
- * Empties each folder in `top`. Files are removed, and subfolders move up to `top`, where the next pass finds them.
- * Returns the number of these subfolders.
- */
-async function removeLevel(top: string): Promise<number> {
-  let moved = 0;
+/** Empties each folder in `top`. Files are removed, and subfolders move up to `top`, where the next pass finds them. */
+async function removeLevel(top: string): Promise<void> {
   for (const name of await readdir(top, "buffer")) {
     const path = pathIn(top, name);
     if (await tryRemove(path)) continue;
@@ -40,11 +39,9 @@ async function removeLevel(top: string): Promise<number> {
         if (await tryRemove(pathIn(folder, inner))) continue;
         await unlock(pathIn(folder, inner));
         await rename(pathIn(folder, inner), `${top}/.removed.${randomUUID()}`);
-        moved++;
       }
     });
   }
-  return moved;
 }
 
 /** Joins a path as bytes, because a name that is not valid UTF-8 would not survive conversion to a string. */
@@ -67,16 +64,15 @@ async function unlock(path: PathLike): Promise<void> {
 }
 
 /** Opens a folder, and calls `act` with a path that leads to this folder even if another one takes its place. */
-async function inFolder<T>(path: PathLike, act: (opened: string) => Promise<T>): Promise<T | undefined> {
+async function inFolder(path: PathLike, act: (opened: string) => Promise<void>): Promise<void> {
   let handle: FileHandle | undefined;
   try {
     await unlock(path);
     handle = await open(path, FOLDER_FLAGS);
-    return await act(`/proc/self/fd/${handle.fd}`);
+    await act(`/proc/self/fd/${handle.fd}`);
   } catch (error) {
     // The task has removed or replaced the folder. The next pass handles whatever is there now.
     if (!["ENOENT", "ENOTDIR", "ELOOP"].includes(codeOf(error))) throw error;
-    return undefined;
   } finally {
     await handle?.close();
   }
