@@ -52,11 +52,14 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
   return [];
 }
 
-/** Reports one instance of a native service that is not ready, whether or not a rollout waits for it. */
+/**
+ * Reports one native service with a failing check, whether or not a rollout waits for it. Services in the mesh are left
+ * out, because the servers cannot tell whether a check or a proxy keeps them from being ready.
+ */
 export function serviceWaits({ store: { allocations }, job, slots }: Situation): JobWait[] {
   const running = slots.filter((slot) => allocations.isLiveAt(slot) && allocations.clientAt(slot) === "running");
   for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
-    const service = servicesAt(allocations, slot).find(({ notReady }) => notReady);
+    const service = servicesAt(allocations, slot).find(({ notReady, mesh }) => notReady && !mesh);
     if (!service) continue;
     const id = shortId(allocations.idAt(slot));
     const message = `A check of service ${JSON.stringify(clipped(service.name))} does not pass in allocation ${id}.`;
