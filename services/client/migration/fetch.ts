@@ -67,7 +67,7 @@ export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
   const told = new Set<FailureCode>();
   let wasFull = false;
   for (let faults = 0, delayMs = RETRY_FIRST_MS; !signal.aborted; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
-    const roomBytes = await freeBytes(fetch);
+    const roomBytes = await freeBytes(fetch).catch(() => 0);
     const fetched = await attempt(fetch, deadlineMs);
     if (!fetched.ok && isDiskFull(fetched.failure)) {
       // The other node still has the data, so the tasks must not start without it. Keep retrying until the data fits or
@@ -134,7 +134,7 @@ async function freeBytes({ root }: Fetch): Promise<number> {
 async function awaitRoom(fetch: Fetch, insufficientBytes: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < ROOM_WAIT_MS && !fetch.signal.aborted; waitedMs += ROOM_CHECK_MS) {
     await sleep(fetch.timers, ROOM_CHECK_MS, fetch.signal);
-    if ((await freeBytes(fetch)) > insufficientBytes + MIB) return;
+    if ((await freeBytes(fetch).catch(() => 0)) > insufficientBytes + MIB) return;
   }
 }
 
