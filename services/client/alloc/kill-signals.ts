@@ -34,7 +34,7 @@ export class KillSignals {
   }
 
   /** Counts the kill timeout from the delivery of the kill signal, so that a slow driver does not use it up. */
-  async armTimeout(delayMs: number): Promise<void> {
+  async armAfterDelivery(delayMs: number): Promise<void> {
     const { machine, armTimeout } = this.#ports;
     const run = machine.liveRun;
     this.#timeoutMs = delayMs;

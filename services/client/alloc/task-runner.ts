@@ -206,7 +206,7 @@ export class TaskRunner implements TaskControl {
         return this.#release(effect.run);
       case "arm":
         return effect.timer === "kill"
-          ? void this.#killSignals.armTimeout(effect.delayMs)
+          ? void this.#killSignals.armAfterDelivery(effect.delayMs)
           : this.#arm(effect.timer, effect.delayMs);
       case "disarm":
         return timers.disarm(`${this.name}/${effect.timer}`);

@@ -263,6 +263,7 @@ export class RpcLink implements ServerLink {
     this.#listing = this.#watch;
     const watched = await this.#call({ watch: this.#watch.credentials, sendsReceipts: true }, this.#leaving.signal);
     this.#listing = undefined;
+    // The call does nothing unless a new list was requested meanwhile.
     if (watched.ok) return this.#startWatch();
     const isWantedAgain = !(this.#isWatching as boolean);
     this.#isWatching = false;

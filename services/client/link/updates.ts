@@ -5,10 +5,10 @@ import type { AllocationUpdate } from "./contract.ts";
 /** The size of a report in a message, without its details. */
 const REPORT_BYTES = 64;
 /** Parts are small, because a heartbeat has to wait until the part before it has crossed the network. */
-const PART_BYTES = 64 * 1024;
+const REPORT_PART_BYTES = 64 * 1024;
 
 /** Divides the reports about allocations into parts that fit into a message. */
-export function partsOf(updates: readonly AllocationUpdate[], partBytes = PART_BYTES): AllocationReport[][] {
+export function partsOf(updates: readonly AllocationUpdate[], partBytes = REPORT_PART_BYTES): AllocationReport[][] {
   const parts: AllocationReport[][] = [[]];
   let bytes = 0;
   for (const report of updates.map(packReport)) {
