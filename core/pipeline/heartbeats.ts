@@ -5,6 +5,8 @@ interface Deadline {
   readonly nodeId: string;
   checkAtMs: number;
   atMs: number;
+  /** Whether `postpone` has granted the time to reconnect since the last renewal. */
+  hasGrace: boolean;
 }
 
 /**
@@ -21,8 +23,9 @@ export class Heartbeats {
 
   renew(nodeId: string, deadlineMs: number): void {
     const known = this.#deadlines.get(nodeId);
+    if (known) known.hasGrace = false;
     if (known && known.checkAtMs <= deadlineMs) return void (known.atMs = deadlineMs);
-    const deadline = { nodeId, checkAtMs: deadlineMs, atMs: deadlineMs };
+    const deadline = { nodeId, checkAtMs: deadlineMs, atMs: deadlineMs, hasGrace: false };
     this.#deadlines.set(nodeId, deadline);
     this.#heap.push(deadline);
   }
@@ -35,9 +38,15 @@ export class Heartbeats {
     this.#deadlines.delete(nodeId);
   }
 
-  /** Extends every deadline, to make up for a time in which this process could not receive heartbeats. */
-  postpone(byMs: number): void {
-    for (const deadline of this.#deadlines.values()) deadline.atMs += byMs;
+  /**
+   * Extends every deadline, to make up for a time in which this process could not receive heartbeats. A node gets
+   * `graceMs` to reconnect only once until its next heartbeat, because repeated pauses would keep a dead node alive.
+   */
+  postpone(pauseMs: number, graceMs: number): void {
+    for (const deadline of this.#deadlines.values()) {
+      deadline.atMs += pauseMs + (deadline.hasGrace ? 0 : graceMs);
+      deadline.hasGrace = true;
+    }
   }
 
   /** Removes and returns up to `countMax` nodes that did not send a heartbeat in time. */

@@ -157,7 +157,7 @@ test("a renewal can also bring a heartbeat deadline forward", () => {
 test("heartbeat deadlines can be postponed by the time for which the server could not receive heartbeats", () => {
   const wheel = new Heartbeats();
   wheel.renew("a", 100);
-  wheel.postpone(60_000);
+  wheel.postpone(50_000, 10_000);
   expect(wheel.expire(60_000)).toEqual([]);
   expect(wheel.expire(60_100)).toEqual(["a"]);
 });

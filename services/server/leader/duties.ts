@@ -309,7 +309,7 @@ export class Duties {
     this.#ports.logger.log("warn", "this server was suspended, so its nodes get more time to report", {
       pauseMs: Math.round(lateMs),
     });
-    this.#heartbeats.postpone(lateMs + this.#options.heartbeatGraceMs);
+    this.#heartbeats.postpone(lateMs, this.#options.heartbeatGraceMs);
   }
 
   /** Keeps rollouts and drains from acting on a state in which the latest reports are missing. */

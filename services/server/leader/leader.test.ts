@@ -134,6 +134,16 @@ describe("a leader", () => {
     expect(statusOf(server, 1)).toBe("down");
   });
 
+  test("notices a silent node even if it is suspended again and again", async () => {
+    const server = await region(2);
+    for (let pause = 0; pause < 12; pause++) {
+      server.clock.freeze(1_500);
+      await server.clock.pass(7_500);
+      await server.nodes.heartbeat(sampleNode(2).id, "s", "ready");
+    }
+    expect([statusOf(server, 1), statusOf(server, 2)]).toEqual(["down", "ready"]);
+  });
+
   test("leaves the evaluation to the next leader if it loses the leadership during a plan", async () => {
     const server = await region(1);
     server.plans = "held";
