@@ -146,7 +146,7 @@ export class AllocRunner {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
-  get #mayHaveExited(): boolean {
+  get mayHaveExited(): boolean {
     return [...this.#tasks.values()].some((task) => task.isUnsure || task.hasUnreportedExit);
   }
 
@@ -198,7 +198,7 @@ export class AllocRunner {
   stopIfUnwanted(): void {
     const { clientStatus, desiredTransition } = this.#allocation;
     const mayHaveFinished =
-      clientStatus === "lost" && isBatchJob(this.#job) && (this.#mayHaveExited || this.hasFinishedWork);
+      clientStatus === "lost" && isBatchJob(this.#job) && (this.mayHaveExited || this.hasFinishedWork);
     if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
@@ -234,7 +234,7 @@ export class AllocRunner {
   giveUp(): void {
     this.#allocation = { ...this.#allocation, clientStatus: "lost" };
     this.#store.writeAllocation(this.#allocation);
-    if (this.#mayHaveExited) this.stopIfUnwanted();
+    if (this.mayHaveExited) this.stopIfUnwanted();
     else this.stop(false);
   }
 
@@ -291,7 +291,7 @@ export class AllocRunner {
     if (machine.beganAtMs === 0) return;
     const nowMs = this.#nowMs;
     const isDue = machine.behindSchedule(nowMs).length > 0;
-    if (isDue && !this.#mayHaveExited) return this.#transition(() => machine.followSchedules(this.#nowMs));
+    if (isDue && !this.mayHaveExited) return this.#transition(() => machine.followSchedules(this.#nowMs));
     if ([...machine.tasks].some(({ spec, isDead }) => spec.hours && !isDead))
       this.#timers.arm("schedules", MINUTE_MS - (nowMs % MINUTE_MS), () => this.#watchSchedules());
     else this.#timers.disarm("schedules");
@@ -407,7 +407,7 @@ export class AllocRunner {
   }
 
   #judgeHealth(effects: readonly AllocEffect[]): void {
-    const health = this.#health.judge(this.#inJob(), () => this.#mayHaveExited || effects.some(isRecovery));
+    const health = this.#health.judge(this.#inJob(), () => this.mayHaveExited || effects.some(isRecovery));
     if (health === undefined) return;
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
     this.#decideHealth(health.kind === "healthy");

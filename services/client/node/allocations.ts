@@ -30,7 +30,7 @@ export interface AllocationsOptions {
   readonly forget: (allocId: string) => void;
   readonly hasToldEnd: (allocId: string) => boolean;
   readonly keepLogs: (allocId: string) => Promise<void>;
-  /** Called once the state of every task that was taken over from an earlier agent is known. */
+  /** Called once the state of every task that may have ended unnoticed is known. */
   readonly recovered: () => void;
 }
 
@@ -50,7 +50,7 @@ export class Allocations {
   /** The finished allocations with the time when they ended, oldest first. */
   readonly #ended = new Map<string, number>();
   readonly #destroying = new Set<string>();
-  /** Allocations of an earlier agent whose tasks may have ended without anybody having noticed. */
+  /** Allocations whose tasks may have ended unnoticed: under an earlier agent, or while the supervisor was stalled. */
   readonly #unsure = new Set<string>();
   /** Allocations that the servers have removed. Their files are deleted as soon as they have ended. */
   readonly #unwanted = new Set<string>();
@@ -104,8 +104,13 @@ export class Allocations {
     return [...this.#runners.values()].every((runner) => runner.isDone);
   }
 
-  get isUnsure(): boolean {
-    return this.#unsure.size > 0;
+  /** Looks for unreported exits of batch work. Returns false if the node must wait for `recovered` before it is ready. */
+  checkExits(): boolean {
+    for (const [id, runner] of this.#runners) {
+      const { job } = runner.allocation;
+      if (job && isBatchJob(job) && runner.mayHaveExited) this.#unsure.add(id);
+    }
+    return this.#unsure.size === 0;
   }
 
   /** Takes over the allocations of an earlier agent. */
@@ -432,7 +437,7 @@ export class Allocations {
     this.#options.changed(id);
     this.#options.environment.observer?.reported(report);
     this.#report(report);
-    if (this.#unsure.size > 0 && this.#runners.get(id)?.isUnsure === false) this.#becameSure(id);
+    if (this.#unsure.has(id) && this.#runners.get(id)?.mayHaveExited === false) this.#becameSure(id);
     if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
     const group = groupIn(report.allocation);
     if (group && hasStickyDisk(group)) this.#options.environment.disks.hold(id);
@@ -443,7 +448,7 @@ export class Allocations {
   }
 
   #becameSure(allocId: string): void {
-    if (!this.#unsure.delete(allocId)) return;
+    this.#unsure.delete(allocId);
     this.#runners.get(allocId)?.stopIfUnwanted();
     if (this.#unsure.size === 0) this.#options.recovered();
   }

@@ -426,12 +426,8 @@ export class ClientNode {
   #createDisks(): Disks {
     const { clock, timers, link } = this.#options;
     const caller = { nodeId: this.#identity.id, secretId: this.#identity.secretId.reveal("authenticate") };
-    return new Disks({
-      clock,
-      timers,
-      signal: this.#abort.signal,
-      ask: (query, signal) => link.askForDisk({ ...query, ...caller }, signal),
-    });
+    const { signal } = this.#abort;
+    return new Disks({ clock, timers, signal, ask: (query, ended) => link.askForDisk({ ...query, ...caller }, ended) });
   }
 
   #registered(): void {
@@ -457,7 +453,8 @@ export class ClientNode {
 
   /** Declares the node ready, once it has received its allocations and the servers have received its reports. */
   #settle(): void {
-    if (this.#hasList && !this.allocations.isUnsure) this.#reporter.confirm(() => this.#presence.ready());
+    const isSure = (): boolean => this.#hasList && this.allocations.checkExits();
+    if (isSure()) this.#reporter.confirm(() => isSure() && this.#presence.ready());
   }
 
   async #stopTasks(options: LeaveOptions): Promise<Result<void>> {

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { identify, isSame } from "#client/process";
 import { killStrays, runLastingTask, scriptJob, SplitRegion, until } from "#test/support";
@@ -68,6 +69,34 @@ test("work that ends after a suspended node was told to stop it does not run aga
   client.signal("SIGCONT");
   await until("the node is ready", async () => (await region.node())?.Status === "ready");
   await until("the job is done", async () => (await server.call<Row>("/v1/job/late")).Status === "dead");
+  expect(await statuses()).toEqual(["complete"]);
+});
+
+test("a node that was down is not ready until its stalled supervisor has reported finished work", async () => {
+  const [shellFile, gate] = [join(folder, "stalled-shell"), join(folder, "go-stalled")];
+  const { server, client } = region;
+  writeFileSync(shellFile, "");
+  const script = `echo $PPID >${shellFile}; while [ ! -e ${gate} ]; do sleep 0.1; done`;
+  await server.call("/v1/jobs", scriptJob("stalled", script, { type: "batch" }));
+  const statuses = async () => (await server.call<Row[]>("/v1/job/stalled/allocations")).map((row) => row.ClientStatus);
+  await until("it runs", async () => (await statuses()).includes("running"));
+  const shell = await until("its shell is known", () => Number(readFileSync(shellFile, "utf8")) || false);
+  const shellStatus = () => readFileSync(`/proc/${shell}/status`, "utf8");
+  const supervisor = Number(/^PPid:\s+(\d+)/m.exec(shellStatus())?.[1]);
+
+  client.signal("SIGSTOP");
+  process.kill(supervisor, "SIGSTOP");
+  writeFileSync(gate, "");
+  await until("the task has ended", () => /^State:\s+Z/m.test(shellStatus()));
+  await until("it is lost", async () => (await statuses()).includes("lost"));
+  client.signal("SIGCONT");
+  await until("the node is back", async () => (await region.node())?.Status !== "down");
+  // No event shows that the node is holding back, so it gets the time in which it would otherwise become ready.
+  await sleep(1_500);
+  const status = (await region.node())?.Status;
+  process.kill(supervisor, "SIGCONT");
+  expect(status).not.toBe("ready");
+  await until("the node is ready", async () => (await region.node())?.Status === "ready");
   expect(await statuses()).toEqual(["complete"]);
 });
 
