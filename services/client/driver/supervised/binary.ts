@@ -3,6 +3,12 @@ import { isAbsolute, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { pinInside } from "#client/confined";
 
+/** Linux starts no program with a longer variable. */
+const SEARCH_PATH_LENGTH_MAX = 128 * 1024;
+const SEARCHED_FOLDERS_MAX = 512;
+/** No file has a longer name, so a longer command cannot be on the PATH. */
+const FILE_NAME_LENGTH_MAX = 255;
+
 /** The command to search for, and where to search. */
 export interface BinarySearch {
   readonly command: string;
@@ -19,7 +25,7 @@ export interface BinarySearch {
  */
 export function findBinary(search: BinarySearch): Result<string> {
   let refusal: string | undefined;
-  const path = search.path.split(":").filter(maySearch).join(":");
+  const path = foldersOf(search.path).filter(maySearch).join(":");
   for (const candidate of binaryCandidates({ ...search, path })) {
     const found = statOf(candidate);
     if (found === undefined) continue;
@@ -55,14 +61,14 @@ export function makeExecutable(taskDirectory: string, path: string): void {
 export function binaryCandidates({ command, taskDirectory, path }: Omit<BinarySearch, "uid">): string[] {
   if (isAbsolute(command)) return [command];
   const inTask = [join(taskDirectory, "local", command), join(taskDirectory, command)];
-  if (command.includes("/")) return inTask;
-  return [
-    ...inTask,
-    ...path
-      .split(":")
-      .filter(isAbsolute)
-      .map((folder) => join(folder, command)),
-  ];
+  if (command.includes("/") || command.length > FILE_NAME_LENGTH_MAX) return inTask;
+  return [...inTask, ...foldersOf(path).map((folder) => join(folder, command))];
+}
+
+/** The search blocks the agent. The servers cannot limit it, because a template may set the PATH. */
+function foldersOf(path: string): string[] {
+  if (path.length > SEARCH_PATH_LENGTH_MAX) return [];
+  return [...new Set(path.split(":"))].filter(isAbsolute).slice(0, SEARCHED_FOLDERS_MAX);
 }
 
 /**

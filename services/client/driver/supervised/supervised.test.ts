@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findUser } from "#client/process";
-import { findBinary } from "./binary.ts";
+import { binaryCandidates, findBinary } from "./binary.ts";
 import { becomeUser } from "./user.ts";
 
 describe("binary", () => {
@@ -31,6 +31,13 @@ describe("binary", () => {
     const inLocal = put("task/local/tool", 0o755);
     expect(find("tool")).toEqual({ ok: true, value: inLocal });
     expect(find("local/tool")).toEqual({ ok: true, value: inLocal });
+  });
+
+  test("a long PATH and a long command do not multiply", () => {
+    const path = Array.from({ length: 5000 }, (_, index) => `/${index}`).join(":");
+    const count = (length: number) =>
+      binaryCandidates({ command: "x".repeat(length), taskDirectory: "/", path }).length;
+    expect([count(10), count(5000)]).toEqual([514, 2]);
   });
 
   test("a folder on the PATH that cannot be searched is not blamed for a missing command", () => {
