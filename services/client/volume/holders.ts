@@ -45,7 +45,11 @@ export class VolumeHolders {
 
   /** Returns the id of another allocation that must end before this one may use its volumes. */
   rivalOf(allocId: string, wanted: readonly VolumeUse[]): string | undefined {
-    const isRival = (use: VolumeUse): boolean => wanted.some((each) => areRivalUses(each, use));
+    // A group may request one volume under many names.
+    const byName = new Map<string, VolumeUse[]>();
+    for (const use of new Map(wanted.map((each) => [JSON.stringify(each), each])).values())
+      byName.set(use.name, [...(byName.get(use.name) ?? []), use]);
+    const isRival = (use: VolumeUse): boolean => (byName.get(use.name) ?? []).some((each) => areRivalUses(each, use));
     return [...this.#uses].find(([id, uses]) => id !== allocId && uses.some(isRival))?.[0];
   }
 

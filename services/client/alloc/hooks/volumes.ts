@@ -48,6 +48,7 @@ export const mountVolumes: TaskHook = {
     const mounts: TaskMount[] = [];
     const scope = context.scope();
     for (const wanted of task.volumeMounts ?? []) {
+      await context.environment.turn(context.allocation.id);
       const mount = await mountOf(context, { ...wanted, destination: interpolate(wanted.destination, scope) });
       if (!mount.ok) return hookFailure(mount.failure);
       mounts.push(mount.value);

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import type Docker from "dockerode";
 import { err, ok, type Result } from "#core/base";
 import { isWithin, pinInside } from "#client/confined";
@@ -28,10 +29,13 @@ export async function mountsOf(launch: Launch, staging: Staging): Promise<Result
     ...config.volumes.map(bindOfText),
     ...blocks.filter(({ type }) => type === "bind").map(bindOfBlock),
   ];
-  const binds = givenBinds(launch).filter(({ target }) => !requested.some((bind) => bind.target === target));
+  const targets = new Set(requested.map(({ target }) => target));
+  const binds = givenBinds(launch).filter(({ target }) => !targets.has(target));
   for (const bind of requested) {
     if (bind.source === "" || !isAbsolute(bind.target) || !bind.options.every((option) => BIND_OPTION.test(option)))
       return err("invalid", `the volume "${textOf(bind)}" must have the form SOURCE:/TARGET[:ro]`);
+    // Finding a source may create hundreds of folders, which blocks the agent.
+    await setImmediate();
     const source = await sourceOf(bind, launch, staging);
     if (!source.ok) return source;
     binds.push({ ...bind, source: source.value });

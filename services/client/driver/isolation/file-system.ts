@@ -9,11 +9,17 @@ import { binaryCandidates } from "#client/driver/supervised";
 const DEFAULT_CHROOT = "/bin /etc /lib /lib32 /lib64 /run/resolvconf /run/systemd/resolve /sbin /usr".split(" ");
 /** runc writes to these folders as root, so neither a task nor a volume may decide what is in them. */
 const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
+/** The maximum number of names in the destinations of a task's volumes. The agent opens or creates them in one step. */
+const DESTINATION_NAMES_MAX = 2048;
+/** Linux accepts no longer path. */
+const PATH_LENGTH_MAX = 4096;
 
 /** The files that a task sees: its own folder as the root, and mounts on top of it, parents first. */
 export interface FileSystem {
   readonly root: string;
   readonly mounts: readonly TaskMount[];
+  /** The topmost mount at each destination. */
+  readonly byPath: ReadonlyMap<string, TaskMount>;
   /** The mounts whose destinations lie in folders that other tasks can change at any time. */
   readonly nested: readonly TaskMount[];
   /** The task sees these paths as empty. */
@@ -49,16 +55,22 @@ export function shellLibraries(): readonly string[] {
 
 export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[]): Result<FileSystem> {
   const volumes = request.mounts.map((mount) => ({ ...mount, taskPath: resolve("/", mount.taskPath) }));
+  if (volumes.some(({ taskPath }) => taskPath.length > PATH_LENGTH_MAX))
+    return err("invalid", `the destination of a volume may have at most ${PATH_LENGTH_MAX} characters`);
+  const names = volumes.reduce((sum, { taskPath }) => sum + taskPath.split("/").length - 1, 0);
+  if (names > DESTINATION_NAMES_MAX)
+    return err(
+      "invalid",
+      `the destinations of a task's volumes may have at most ${DESTINATION_NAMES_MAX} path segments in total, but have ${names}`,
+    );
   const shared = bindMount(request.allocDirectory, isolatedDirectories.alloc, false);
   const mounts = [...ofNode, shared, ...networkFiles(request), ...volumes].toSorted(
     (left, right) => left.taskPath.length - right.taskPath.length,
   );
   const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
   if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
-  const changeable = mounts.filter((mount) => !mount.isReadOnly || volumes.includes(mount));
-  const nested = mounts.filter(({ taskPath }) =>
-    changeable.some((outer) => isWithin(outer.taskPath, dirname(taskPath))),
-  );
+  const changeable = indexByPath([...mounts.filter(({ isReadOnly }) => !isReadOnly), ...volumes]);
+  const nested = mounts.filter(({ taskPath }) => innermost(changeable, dirname(taskPath)));
   const file = nested.find(({ hostPath }) => statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() === false);
   if (file)
     return err(
@@ -68,6 +80,7 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const files = {
     root: realpathSync(request.taskDirectory),
     mounts,
+    byPath: indexByPath(mounts),
     nested,
     hidden: ["/private", ...otherAllocations(request, ofNode)],
   };
@@ -116,8 +129,21 @@ function isLinked(files: FileSystem, mountPoint: string, trusted: readonly TaskM
   return !pinned.ok && pinned.failure.code !== "not_found";
 }
 
-function mountOf({ root, mounts }: FileSystem, path: string): TaskMount {
-  return mounts.findLast(({ taskPath }) => isWithin(taskPath, path)) ?? bindMount(root, "/", false);
+function indexByPath(mounts: readonly TaskMount[]): FileSystem["byPath"] {
+  return new Map(mounts.map((mount) => [resolve("/", mount.taskPath), mount]));
+}
+
+/** Finds the mount at a normalized path, or the nearest one above it. */
+function innermost(byPath: FileSystem["byPath"], path: string): TaskMount | undefined {
+  for (let end = path.length; end > 0; end = path.lastIndexOf("/", Math.min(end - 1, PATH_LENGTH_MAX))) {
+    const mount = byPath.get(path.slice(0, end));
+    if (mount) return mount;
+  }
+  return undefined;
+}
+
+function mountOf({ root, byPath }: FileSystem, path: string): TaskMount {
+  return innermost(byPath, path) ?? bindMount(root, "/", false);
 }
 
 /**
