@@ -64,10 +64,11 @@ export function checksOf(from: OfferedFrom): Check[] {
 
 function checksOfService(service: Service, owner: ServiceOwner, from: OfferedFrom): Check[] {
   const of = (text: string): string => from.resolve(text, owner);
-  const key = serviceKey(service, owner, from);
   return (service.checks ?? []).flatMap((check) => {
     const place = placeOf(of(check.portLabel || service.portLabel), check.addressMode, owner, from);
     if (place === undefined) return [];
+    // Each check holds a copy of the key, which must count towards the limit of `resolve`.
+    const key = serviceKey(service, owner, from);
     const name = of(check.name) || `service: ${JSON.stringify(of(service.name))} check`;
     return {
       id: `${key}-${name}`,

@@ -6,6 +6,8 @@ import { afterAnswer, type Check, newCheckState, type Probe } from "#core/discov
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { ManualTime } from "#test/clients";
+import { AllocChecks } from "./checks.ts";
+import type { AllocEnvironment } from "./contract.ts";
 import { repeatScript } from "./script-check.ts";
 
 test.each(["tcp", "http"])("a %s check does not fail because the agent cannot open a socket", async (kind) => {
@@ -40,4 +42,35 @@ test.each([
   await timers.pass(500);
   stop.abort();
   expect(statuses).toEqual(expected);
+});
+
+test("an allocation is told only of the answers that change its health or the readiness of a service", async () => {
+  const [time, changed, passing] = [new ManualTime(), vi.fn(), new Set([0, 1])];
+  const prober: Pick<Prober, "ask"> = {
+    ask: async ({ port }) => ({ isPassing: passing.has(port), statusCode: 0, output: "" }),
+  };
+  const environment = { clock: time, timers: time, prober } as unknown as AllocEnvironment;
+  const checks = new AllocChecks(environment, { changed, restart: vi.fn(), upMs: () => 0 });
+  const checkOf = (index: number) =>
+    ({
+      id: `${index}`,
+      serviceKey: "web",
+      isAwaited: index % 2 === 0,
+      probe: { port: index % 2 },
+      intervalMs: 1000,
+    }) as Check;
+  checks.update(
+    Array.from({ length: 100 }, (_, index) => checkOf(index)),
+    true,
+  );
+  await time.pass(2000);
+  passing.delete(1);
+  await time.pass(2000);
+  expect([changed.mock.calls.length, [...checks.notReady], checks.health.trouble]).toEqual([1, ["web"], undefined]);
+  passing.delete(0);
+  await time.pass(2000);
+  expect(changed).toHaveBeenCalledTimes(2);
+  passing.add(0).add(1);
+  await time.pass(2000);
+  expect([changed.mock.calls.length, checks.notReady.size]).toEqual([4, 0]);
 });

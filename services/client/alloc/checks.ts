@@ -5,7 +5,7 @@ import type { ChecksHealth } from "#core/runner";
 import type { AllocEnvironment } from "./contract.ts";
 
 export interface CheckHooks {
-  /** Called when a check starts passing or stops passing. */
+  /** Called when an answer changes whether a service is ready, or whether all awaited checks pass. */
   readonly changed: () => void;
   /** Called when the tasks of a check must be restarted. */
   readonly restart: (check: Pick<Check, "name" | "restart">) => void;
@@ -27,11 +27,17 @@ interface Running {
   timer: TimerHandle | undefined;
 }
 
+/** Without a reason, `abort` would build an error with a stack trace for every check. */
+const NOT_WANTED = new Error("the check is no longer wanted");
+
 /** Runs the checks of one allocation. */
 export class AllocChecks {
   readonly #environment: AllocEnvironment;
   readonly #hooks: CheckHooks;
   readonly #running = new Map<string, Running>();
+  /** The number of checks that do not pass, by the key of their service. */
+  readonly #failingOf = new Map<string, number>();
+  #awaitedFailing = 0;
 
   constructor(environment: AllocEnvironment, hooks: CheckHooks) {
     this.#environment = environment;
@@ -50,8 +56,7 @@ export class AllocChecks {
 
   /** The keys of the services with a check that does not pass. */
   get notReady(): ReadonlySet<string> {
-    const failing = [...this.#running.values()].filter(({ state }) => state.status !== "success");
-    return new Set(failing.map(({ check }) => check.serviceKey));
+    return new Set(this.#failingOf.keys());
   }
 
   /** The combined health of the checks that a rollout waits for: how long all have been passing, or which one fails. */
@@ -60,7 +65,8 @@ export class AllocChecks {
     const nowMs = this.#environment.clock.monotonicMs();
     const failing = awaited.find(({ state }) => state.passingSinceMs === undefined);
     const trouble = failing && `check ${JSON.stringify(failing.check.name)} does not pass: ${answerOf(failing.state)}`;
-    return { trouble, passingMs: Math.min(...awaited.map(({ state }) => nowMs - (state.passingSinceMs ?? nowMs))) };
+    const sinceMs = awaited.reduce((latest, { state }) => Math.max(latest, state.passingSinceMs ?? nowMs), -Infinity);
+    return { trouble, passingMs: nowMs - sinceMs };
   }
 
   /** The results by the ids of their checks. `name` is the name of the allocation. */
@@ -73,13 +79,25 @@ export class AllocChecks {
     const stop = new AbortController();
     const running: Running = { check, text, stop, state, answeredAtMs: 0, timer: undefined };
     this.#running.set(check.id, running);
+    if (!passes(state)) this.#countFailing(check, 1);
     void this.#ask(running);
   }
 
-  #end({ check, stop, timer }: Running): void {
+  /** Returns whether the allocation must be told. It looks at all its checks then, which is too costly for every answer. */
+  #countFailing({ serviceKey, isAwaited }: Check, change: 1 | -1): boolean {
+    const count = (this.#failingOf.get(serviceKey) ?? 0) + change;
+    if (count > 0) this.#failingOf.set(serviceKey, count);
+    else this.#failingOf.delete(serviceKey);
+    if (isAwaited) this.#awaitedFailing += change;
+    const threshold = change === 1 ? 1 : 0;
+    return count === threshold || (isAwaited && this.#awaitedFailing === threshold);
+  }
+
+  #end({ check, state, stop, timer }: Running): void {
+    if (!passes(state)) this.#countFailing(check, -1);
     this.#running.delete(check.id);
     timer?.cancel();
-    stop.abort();
+    stop.abort(NOT_WANTED);
   }
 
   async #ask(running: Running): Promise<void> {
@@ -92,11 +110,16 @@ export class AllocChecks {
     running.state = afterAnswer(check, before, answer, nowMs, this.#hooks.upMs(check.restart?.tasks ?? []));
     running.answeredAtMs = clock.nowMs();
     running.timer = timers.after(nextCheckMs(check, running.state, nowMs), () => void this.#ask(running));
-    if (running.state.status !== before.status) this.#hooks.changed();
+    if (passes(running.state) !== passes(before) && this.#countFailing(check, passes(before) ? 1 : -1))
+      this.#hooks.changed();
     if (!isRestartDue(check, running.state)) return;
     running.state = { ...running.state, failures: 0 };
     this.#hooks.restart(check);
   }
+}
+
+function passes({ status }: CheckState): boolean {
+  return status === "success";
 }
 
 const ANSWER_LENGTH = 200;

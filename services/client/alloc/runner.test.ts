@@ -464,3 +464,27 @@ test.each([
   expect(run).toHaveBeenCalledTimes(count);
   expect(runner.report.taskStates["main"]?.events?.at(-1)?.displayMessage).toContain(text);
 });
+
+test.each([
+  [50, 100_000],
+  [2001, 1],
+])(
+  "%i checks of a service whose name has %i characters fail the task and not the agent",
+  async (length, nameLength) => {
+    const time = new ManualTime();
+    // A task that starts at time 0 would count as not started.
+    await time.pass(1_000);
+    const checks = Array.from({ length }, () => empty(ServiceCheck, { name: "up", intervalNs: 1e10 }));
+    const services = [empty(Service, { name: "x".repeat(nameLength), provider: "nomad", checks })];
+    const driver: Partial<Driver> = {
+      name: "raw_exec",
+      defaultKillSignal: "SIGINT",
+      start: async () => ({ ok: true, pid: 1 }),
+      signal: async () => ok(undefined),
+    };
+    const runner = runWith(driver, time, sampleJob({ taskGroups: [sampleGroup({ services })] }));
+    await time.pass(1_000);
+    runner.detach();
+    expect(JSON.stringify(runner.report.taskStates)).toContain("The services cannot be registered");
+  },
+);

@@ -1,4 +1,4 @@
-import { failureOf, ok, type Result } from "#core/base";
+import { err, failure, FailureError, failureOf, ok, type Result } from "#core/base";
 import { type WorkloadService, workloadServices } from "#core/consul";
 import { type Check, checksOf, offeredServices, type Serving, servingNow } from "#core/discovery";
 import {
@@ -21,6 +21,13 @@ import { scopeOf } from "./launch.ts";
 import { AllocProxies } from "./proxies.ts";
 
 const ADDRESS = "unique.network.ip-address";
+/** The maximum size of an allocation's resolved services. References enlarge them, and each check repeats a name. */
+const RESOLVED_CHARACTERS_MAX = 2_000_000;
+/** This is added for each string, because even an empty one costs time and memory. */
+const STRING_OVERHEAD = 5;
+/** The servers admit far fewer checks, but a job that an earlier release has stored may have any number. */
+const RUNNING_CHECKS_MAX = 2_000;
+const TOO_LARGE = `they have more than ${RESOLVED_CHARACTERS_MAX} characters with their checks; shorten names and tags`;
 
 type DriverAddresses = ReadonlyMap<string, TaskAddress | undefined>;
 
@@ -137,6 +144,9 @@ export class AllocServices {
     serving: Serving,
     driverAddresses: DriverAddresses,
   ): Result<{ offered: OfferedService[]; checks: Check[]; inConsul: WorkloadService[] }> {
+    const services = [of.group, ...(of.group.tasks ?? [])].flatMap((owner) => owner.services ?? []);
+    if (services.reduce((sum, { checks }) => sum + (checks?.length ?? 0), 0) > RUNNING_CHECKS_MAX)
+      return err("too_large", `they have more than ${RUNNING_CHECKS_MAX} checks; combine checks or split the group`);
     const scopes = this.#scopesFor(of);
     const scopeFor = (owner: string | undefined): Scope => {
       const known = scopes.get(owner);
@@ -146,13 +156,20 @@ export class AllocServices {
       scopes.set(owner, scope);
       return scope;
     };
+    let characters = 0;
+    const resolve = (text: string, owner: string | undefined): string => {
+      const resolved = interpolate(text, scopeFor(owner));
+      characters += STRING_OVERHEAD + Math.max(text.length, resolved.length);
+      if (characters > RESOLVED_CHARACTERS_MAX) throw new FailureError(failure("too_large", TOO_LARGE));
+      return resolved;
+    };
     const from = {
       ...of,
       serving,
       network: this.#network,
       driverAddresses,
       nodeAddress: this.#environment.node().attributes?.[ADDRESS] ?? "",
-      resolve: (text: string, owner: string | undefined) => interpolate(text, scopeFor(owner)),
+      resolve,
     };
     try {
       return ok({ offered: offeredServices(from), checks: checksOf(from), inConsul: workloadServices(from) });

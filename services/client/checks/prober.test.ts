@@ -166,3 +166,12 @@ test.each([
     expect(await new Prober(time, time).ask(probe, 2000, new AbortController().signal)).toMatchObject({ isPassing });
   },
 );
+
+test("checks that fail before they reach the network let other work run in between", async () => {
+  let answered = 0;
+  const probe = { ...http, address: "127.0.0.1", port: 1, path: "/a b" };
+  const all = Array.from({ length: 500 }, () => ask(probe).then(() => answered++));
+  await new Promise(setImmediate);
+  expect(answered).toBeLessThan(64);
+  await Promise.all(all);
+});

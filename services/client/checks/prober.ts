@@ -1,4 +1,4 @@
-import type { Clock, Timers } from "#core/base";
+import { type Clock, type Timers, Turns } from "#core/base";
 import type { CheckAnswer, Probe } from "#core/discovery";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
@@ -8,6 +8,8 @@ import { askTcp } from "./tcp.ts";
  * checks of one job cannot make the services of another look unhealthy.
  */
 const AT_ONCE_MAX = 64;
+/** A check can fail without any input or output, so a long queue would otherwise block the event loop until it is empty. */
+const STARTS_PER_TURN_MAX = 8;
 /** The upper limit for the timeout of a check. It bounds the time for which a hanging check delays others. */
 const TIMEOUT_MAX_MS = 60_000;
 /** If a timeout fires later than this, the agent was suspended or busy, and may have overlooked the answer. */
@@ -19,6 +21,7 @@ export class Prober {
   readonly #clock: Clock;
   readonly #waiting = new Map<unknown, (() => void)[]>();
   readonly #runningOf = new Map<unknown, number>();
+  readonly #starts = new Turns(setImmediate, { countMax: STARTS_PER_TURN_MAX });
   #running = 0;
 
   constructor(timers: Timers, clock: Clock) {
@@ -33,6 +36,7 @@ export class Prober {
    */
   async ask(probe: Probe, timeoutMs: number, signal: AbortSignal, owner?: unknown): Promise<CheckAnswer> {
     await this.#turn(owner);
+    await new Promise<void>((resolve) => this.#starts.add(resolve));
     const over = new AbortController();
     const end = (): void => over.abort();
     const limitMs = Math.min(timeoutMs, TIMEOUT_MAX_MS);
