@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import { rawExecPlugin, rawExecTask, type SettingValues } from "#core/drivers";
 import {
   type DriverContext,
@@ -10,7 +10,7 @@ import {
   undetected,
 } from "#client/driver/contract";
 import { type RunPlan, SupervisedDriver } from "#client/driver/supervised";
-import { withoutDenied } from "./env.ts";
+import { isCostlyToDeny, withoutDenied } from "./env.ts";
 
 type RawExecOptions = SettingValues<typeof rawExecPlugin>;
 
@@ -38,6 +38,8 @@ class RawExecDriver extends SupervisedDriver {
   protected plan(request: LaunchRequest): Result<RunPlan> {
     const config = readTaskConfig(this.name, rawExecTask, request.config);
     if (!config.ok) return config;
+    if (isCostlyToDeny(request.env, config.value.denied_envvars))
+      return err("invalid", "denied_envvars has too many patterns with * for so many variables; use fewer patterns");
     const env = withoutDenied(request.env, [...this.#options.denied_envvars, ...config.value.denied_envvars]);
     const plan = this.planOnHost({ ...request, env }, config.value);
     if (!plan.ok) return plan;
