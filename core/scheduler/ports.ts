@@ -31,6 +31,8 @@ interface Search {
   readonly addresses: NodeAddresses;
   /** The ports assigned to the allocation so far. The set is undefined unless it needs several ports. */
   readonly own: Set<string> | undefined;
+  /** The search on each address continues at this position, so that it passes the taken ports only once. */
+  readonly reached: Map<string, number> | undefined;
 }
 
 /**
@@ -43,7 +45,8 @@ export function assignPorts(changes: UsageChanges, slot: number, group: TaskGrou
   const wanted = portsOf(network);
   const addresses = changes.nodes.addressesAt(slot);
   const own = wanted.length > 1 ? new Set<string>() : undefined;
-  const search = { changes, slot, node: changes.nodes.at(slot) as Node, addresses, own };
+  const reached = own && new Map<string, number>();
+  const search = { changes, slot, node: changes.nodes.at(slot) as Node, addresses, own, reached };
   // V8 reserves 17 items for an array that grows by `push`, which would waste memory as long as the plan exists.
   // oxlint-disable-next-line no-new-array -- `Array.from` is much slower, and this runs for each placement
   const ports = new Array<AllocatedPortMapping>(wanted.length);
@@ -92,9 +95,12 @@ function findDynamic(search: Search, port: Port, seed: number): AllocatedPortMap
   const name = hostNetworkOn(search.node, port.hostNetwork);
   const hostIp = name === DEFAULT_HOST_NETWORK ? dynamicAddress : (hostNetworkAddresses(search.node, name)[0] ?? "");
   const range = dynamicPortMax - dynamicPortMin + 1;
+  const start = Math.max(seed, search.reached?.get(hostIp) ?? seed);
   for (let step = 0; step < range; step++) {
-    const mapping = mappingOf(port, hostIp, dynamicPortMin + ((seed + step) % range));
-    if (isFree(search, mapping)) return mapping;
+    const mapping = mappingOf(port, hostIp, dynamicPortMin + ((start + step) % range));
+    if (!isFree(search, mapping)) continue;
+    search.reached?.set(hostIp, start + step);
+    return mapping;
   }
   return undefined;
 }
