@@ -7,7 +7,11 @@ import {
   type Job,
   ParameterizedJobConfig,
   Service,
+  ServiceCheck,
+  type Task,
   type TaskGroup,
+  Template,
+  VolumeMount,
 } from "#core/model";
 import { empty } from "#core/schema";
 import { sampleGroup, sampleJob, sampleTask } from "#test/models";
@@ -39,7 +43,45 @@ test("the product of tasks and upstreams is limited", () => {
 });
 
 test("large services are refused only in a group with many tasks", () => {
-  const services = [empty(Service, { tags: names(20_000) })];
+  const services = [empty(Service, { tags: names(2_000).map((name) => name.repeat(12)) })];
   expect(problems({ services, tasks: tasks(10) })).toBe("");
   expect(problems({ services, tasks: tasks(100) })).toContain("characters of services");
+});
+
+const withTask = (task: Partial<Task>, count = 1) => ({
+  tasks: names(count).map((name) => sampleTask({ ...task, name })),
+});
+const blocks = (count: number) => names(count).map(() => ({}));
+
+test.each<[string, number, (size: number) => Partial<TaskGroup>]>([
+  ['items in tasks["name0"].config.args', 10_000, (size) => withTask({ config: { args: names(size) } })],
+  [
+    'items in tasks["name0"].config.labels[0]',
+    10_000,
+    (size) => withTask({ config: { labels: [Object.fromEntries(names(size).entries())] } }),
+  ],
+  ['blocks in tasks["name0"].config.mount', 1024, (size) => withTask({ config: { mount: blocks(size) } })],
+  ['characters in tasks["name0"].user', 131_072, (size) => withTask({ user: "x".repeat(size) })],
+  ['characters in a key of tasks["name0"].env', 4096, (size) => withTask({ env: { ["x".repeat(size)]: "" } })],
+  ["volume_mount blocks", 256, (size) => withTask({ volumeMounts: names(size).map(() => empty(VolumeMount)) })],
+  [
+    "checks",
+    200,
+    (size) => ({
+      services: [empty(Service, { provider: "nomad", checks: names(size).map(() => empty(ServiceCheck)) })],
+    }),
+  ],
+])("the number of %s is limited to %i", (what, most, groupOf) => {
+  expect(problems(groupOf(most))).toBe("");
+  expect(problems(groupOf(most + 1))).toContain(`at most ${most} ${what}`);
+});
+
+test("fields that are allowed one by one are also limited together", () => {
+  expect(problems(withTask({ config: { mount: blocks(1000) } }, 6))).toContain("at most 5000 blocks");
+  expect(problems(withTask({ config: { args: names(10_000) } }, 11))).toContain("at most 100000 values");
+  expect(problems({ tasks: tasks(100) }, { meta: { a: "x".repeat(100_000) } })).toContain("characters of metadata");
+});
+
+test("the text of a template may be long", () => {
+  expect(problems(withTask({ templates: [empty(Template, { embeddedTmpl: "x".repeat(1e6) })] }))).toBe("");
 });

@@ -1,5 +1,6 @@
 import type { Job, Task, TaskGroup } from "#core/model";
 import { type Problems, quoted, when } from "./problems.ts";
+import { shapeProblems } from "./validate-shape.ts";
 
 /** The maximum number of tasks in a group. A node stores and reports all of them whenever one changes. */
 const TASKS_PER_GROUP_MAX = 128;
@@ -9,24 +10,54 @@ const VARIABLES_PER_TASK_MAX = 10_000;
 const TASK_UPSTREAMS_MAX = 5_000;
 /** The maximum product of a group's tasks and the size of its services, which a node resolves when any task starts. */
 const TASK_SERVICE_CHARACTERS_MAX = 16_000_000;
+/** The maximum size of a group's services. A node reports them for every allocation. */
+const SERVICE_CHARACTERS_MAX = 1_000_000;
+/** The maximum product of a group's tasks and the size of the metadata and port labels that each of them inherits. */
+const TASK_INHERITED_CHARACTERS_MAX = 4 * 1024 * 1024;
+/** The maximum number of checks that a node runs itself for an allocation. */
+const NATIVE_CHECKS_PER_GROUP_MAX = 200;
+const MOUNTS_PER_TASK_MAX = 256;
 
 /** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
 export function sizeProblems(job: Job): Problems {
   const { metaOptional, metaRequired } = job.parameterizedJob ?? {};
   const jobKeys = new Set([...Object.keys(job.meta ?? {}), ...(metaOptional ?? []), ...(metaRequired ?? [])]).size;
-  return (job.taskGroups ?? []).flatMap((group) => groupSizeProblems(group, jobKeys));
+  const jobCharacters = JSON.stringify([job.meta, metaOptional, metaRequired]).length;
+  return (job.taskGroups ?? []).flatMap((group) => {
+    const subject = `Task group ${quoted(group.name)}`;
+    const shape = shapeProblems(subject, group);
+    return [...groupSizeProblems(subject, group, jobKeys, jobCharacters), ...countProblems(subject, group), ...shape];
+  });
 }
 
-function groupSizeProblems(group: TaskGroup, jobKeys: number): Problems {
+function countProblems(subject: string, group: TaskGroup): Problems {
+  const tasks = group.tasks ?? [];
+  const services = [group, ...tasks].flatMap((owner) => owner.services ?? []);
+  const checks = services.filter(({ provider }) => provider === "nomad").flatMap((each) => each.checks ?? []).length;
+  const mounting = tasks.filter(({ volumeMounts }) => (volumeMounts ?? []).length > MOUNTS_PER_TASK_MAX);
+  return [
+    ...when([
+      checks > NATIVE_CHECKS_PER_GROUP_MAX,
+      `${subject} may have at most ${NATIVE_CHECKS_PER_GROUP_MAX} checks with provider "nomad", but has ${checks}; combine checks or split the group`,
+    ]),
+    ...mounting.map(
+      ({ name, volumeMounts }) =>
+        `${subject} may have at most ${MOUNTS_PER_TASK_MAX} volume_mount blocks in task ${quoted(name)}, but has ${volumeMounts?.length}`,
+    ),
+  ];
+}
+
+function groupSizeProblems(subject: string, group: TaskGroup, jobKeys: number, jobCharacters: number): Problems {
   const tasks = group.tasks ?? [];
   const networks = [group, ...tasks.map(({ resources }) => resources)].flatMap((owner) => owner?.networks ?? []);
-  const ports = networks.flatMap((each) => [...(each.reservedPorts ?? []), ...(each.dynamicPorts ?? [])]).length;
+  const ports = networks.flatMap((each) => [...(each.reservedPorts ?? []), ...(each.dynamicPorts ?? [])]);
   const upstreams = (group.services ?? []).flatMap(({ connect }) => connect?.sidecarService?.proxy?.upstreams ?? []);
-  const shared = 2 * (jobKeys + keyCount(group.meta)) + 10 * ports + 3 * upstreams.length;
+  const shared = 2 * (jobKeys + keyCount(group.meta)) + 10 * ports.length + 3 * upstreams.length;
   const variablesOf = (task: Task): number => shared + 2 * keyCount(task.meta) + keyCount(task.env);
   const variables = tasks.reduce((most, task) => Math.max(most, variablesOf(task)), 0);
   const serviceCharacters = JSON.stringify([group, ...tasks].flatMap(({ services }) => services ?? [])).length;
-  const subject = `Task group ${quoted(group.name)}`;
+  const labelCharacters = ports.reduce((sum, { label }) => sum + label.length, 0);
+  const inherited = jobCharacters + JSON.stringify(group.meta).length + 10 * labelCharacters;
   return when(
     [
       tasks.length > TASKS_PER_GROUP_MAX,
@@ -43,6 +74,14 @@ function groupSizeProblems(group: TaskGroup, jobKeys: number): Problems {
     [
       tasks.length * serviceCharacters > TASK_SERVICE_CHARACTERS_MAX,
       `${subject} has ${tasks.length} tasks and ${serviceCharacters} characters of services as JSON, but their product may be at most ${TASK_SERVICE_CHARACTERS_MAX}; split the group, or remove tags and checks`,
+    ],
+    [
+      serviceCharacters > SERVICE_CHARACTERS_MAX,
+      `${subject} may have at most ${SERVICE_CHARACTERS_MAX} characters of services as JSON, but has ${serviceCharacters}; remove tags and checks`,
+    ],
+    [
+      tasks.length * inherited > TASK_INHERITED_CHARACTERS_MAX,
+      `${subject} has ${tasks.length} tasks that each inherit ${inherited} characters of metadata and port variables, but their product may be at most ${TASK_INHERITED_CHARACTERS_MAX}; pass large data in files`,
     ],
   );
 }
