@@ -11,7 +11,15 @@ import {
   planEntries,
   type RoomGain,
 } from "#core/pipeline";
-import { type Evaluation, ParameterizedJobConfig, PeriodicConfig, UpdateStrategy } from "#core/model";
+import {
+  type Evaluation,
+  NetworkResource,
+  Port,
+  ParameterizedJobConfig,
+  PeriodicConfig,
+  UpdateStrategy,
+} from "#core/model";
+import { ENTRY_BYTES_MAX } from "#core/raft";
 import { empty } from "#core/schema";
 import { Store, UsageChanges } from "#core/store";
 import { encodeBinary } from "#core/wire";
@@ -234,6 +242,21 @@ test("a large plan is split into several small log entries", () => {
   for (const entry of entries) expect(encodeBinary(PlanResult, entry).length).toBeLessThan(64 * 1024);
   book.run();
   expect(book.slots()).toHaveLength(3500);
+});
+
+test("placements with many ports are split so that every entry fits into the log", () => {
+  const tasks = [sampleTask({ resources: { ...sampleTask().resources!, cpu: 1, memoryMb: 1 } })];
+  const dynamicPorts = Array.from({ length: 80 }, (_, at) => empty(Port, { label: `replication_of_shard_${at}` }));
+  const networks = [empty(NetworkResource, { dynamicPorts })];
+  const ephemeralDisk = { sizeMb: 0, sticky: false, migrate: false };
+  const job = sampleJob({ taskGroups: [sampleGroup({ count: 260, tasks, networks, ephemeralDisk })] });
+  const book = regionBook([sampleNode(1), sampleNode(2)], [job]);
+  const decision = book.decide();
+  const parts = { evaluation: sampleEvaluation(), decision, accepted: decision.placed };
+  for (const entry of planEntries(book.store, parts, new Prng(1)))
+    expect(encodeBinary(PlanResult, entry).length).toBeLessThan(ENTRY_BYTES_MAX);
+  book.run();
+  expect(book.slots()).toHaveLength(260);
 });
 
 describe("garbage", () => {

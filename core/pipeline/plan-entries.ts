@@ -11,6 +11,8 @@ import { ByteWriter } from "#core/wire";
  * determines how long the event loop is blocked: one to three milliseconds.
  */
 const CHANGES_PER_ENTRY = 250;
+/** An entry takes no further placement once it has this size. Each placement repeats the network of its group. */
+const PLACEMENT_BYTES_MAX = 256 * 1024;
 
 export interface PlanParts {
   readonly evaluation: Evaluation;
@@ -53,12 +55,7 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
   for (const slots of slicesOf(moved, CHANGES_PER_ENTRY)) yield { ...common, moved: idsOf(store, slots) };
   for (const group of parts.accepted) {
     for (const placements of slicesWithin(group.placements, changesFor, CHANGES_PER_ENTRY))
-      yield {
-        ...common,
-        ...versionOf(group),
-        placed: [batchOf(store, { ...group, placements }, random)],
-        preempted: preemptedEvaluations(store, placements, random),
-      };
+      yield* placingEntries(store, { ...common, ...versionOf(group) }, { ...group, placements }, random);
   }
   const postponedPairs = postponed.flatMap(({ evalId, slots }) => slots.map((slot) => ({ evalId, slot })));
   for (const pairs of slicesOf(postponedPairs, CHANGES_PER_ENTRY))
@@ -66,6 +63,20 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
   // Changes to the deployment's targets come last. If a target were lowered first, allocations that this plan is about
   // to stop could seem to complete the deployment.
   for (const targets of slicesOf(parts.decision.targets ?? [], CHANGES_PER_ENTRY)) yield { ...common, targets };
+}
+
+function* placingEntries(
+  store: Store,
+  common: PlanResult,
+  group: GroupPlacements,
+  random: Random,
+): Generator<PlanResult> {
+  const placements = [...group.placements];
+  while (placements.length > 0) {
+    const batch = batchOf(store, { ...group, placements }, random);
+    const preempted = preemptedEvaluations(store, placements.splice(0, batch.count), random);
+    yield { ...common, placed: [batch], preempted };
+  }
 }
 
 /**
@@ -140,8 +151,8 @@ function idsOf(store: Store, slots: readonly number[]): Uint8Array {
 }
 
 /**
- * Encodes the placements of one group and gives the new allocations their ids. The batch lists each node once, and the
- * rows refer to the nodes by position.
+ * Encodes as many placements of one group as fit into an entry, and gives the new allocations their ids. The batch lists
+ * each node once, and the rows refer to the nodes by position.
  */
 function batchOf(
   store: Store,
@@ -157,14 +168,18 @@ function batchOf(
   };
   const writer = new ByteWriter();
   const ids = uuidBytesFrom(random, placements.length);
-  for (const [at, placed] of placements.entries())
-    writePlacementRow(writer, ids.subarray(at * UUID_BYTES, (at + 1) * UUID_BYTES), placed, positionOf);
+  let count = 0;
+  for (const placed of placements) {
+    writePlacementRow(writer, ids.subarray(count * UUID_BYTES, (count + 1) * UUID_BYTES), placed, positionOf);
+    count++;
+    if (writer.length >= PLACEMENT_BYTES_MAX) break;
+  }
   const nodes = store.nodes.idBytesOf([...positions.keys()]);
   return {
     group: group.name,
     metric,
     nodes,
-    count: placements.length,
+    count,
     rows: writer.finish(),
     isCanary: isCanary ?? false,
   };
