@@ -5,6 +5,7 @@ import {
   ConsulSidecarService,
   ConsulUpstream,
   type Job,
+  NetworkResource,
   ParameterizedJobConfig,
   Service,
   ServiceCheck,
@@ -80,6 +81,14 @@ test("fields that are allowed one by one are also limited together", () => {
   expect(problems(withTask({ config: { mount: blocks(1000) } }, 6))).toContain("at most 5000 blocks");
   expect(problems(withTask({ config: { args: names(10_000) } }, 11))).toContain("at most 100000 values");
   expect(problems({ tasks: tasks(100) }, { meta: { a: "x".repeat(100_000) } })).toContain("characters of metadata");
+});
+
+test("the network settings, which every allocation repeats, are limited", () => {
+  const withSearches = (count: number) => ({
+    networks: [empty(NetworkResource, { dns: { servers: null, searches: names(count), options: null } })],
+  });
+  expect(problems(withSearches(100))).toBe("");
+  expect(problems(withSearches(5000))).toContain("characters of network settings");
 });
 
 test("the text of a template may be long", () => {

@@ -1,4 +1,4 @@
-import type { Job, Task, TaskGroup } from "#core/model";
+import type { Job, NetworkResource, Port, Task, TaskGroup } from "#core/model";
 import { type Problems, quoted, when } from "./problems.ts";
 import { shapeProblems } from "./validate-shape.ts";
 
@@ -17,6 +17,8 @@ const TASK_INHERITED_CHARACTERS_MAX = 4 * 1024 * 1024;
 /** The maximum number of checks that a node runs itself for an allocation. */
 const NATIVE_CHECKS_PER_GROUP_MAX = 200;
 const MOUNTS_PER_TASK_MAX = 256;
+/** The maximum size of the names and settings in a group's networks. The servers store a copy for every allocation. */
+const NETWORK_CHARACTERS_MAX = 32_768;
 
 /** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
 export function sizeProblems(job: Job): Problems {
@@ -25,8 +27,12 @@ export function sizeProblems(job: Job): Problems {
   const jobCharacters = JSON.stringify([job.meta, metaOptional, metaRequired]).length;
   return (job.taskGroups ?? []).flatMap((group) => {
     const subject = `Task group ${quoted(group.name)}`;
-    const shape = shapeProblems(subject, group);
-    return [...groupSizeProblems(subject, group, jobKeys, jobCharacters), ...countProblems(subject, group), ...shape];
+    return [
+      ...groupSizeProblems(subject, group, jobKeys, jobCharacters),
+      ...countProblems(subject, group),
+      ...networkProblems(subject, group),
+      ...shapeProblems(subject, group),
+    ];
   });
 }
 
@@ -47,10 +53,28 @@ function countProblems(subject: string, group: TaskGroup): Problems {
   ];
 }
 
+function networkProblems(subject: string, group: TaskGroup): Problems {
+  const networks = networksOf(group);
+  const settings = networks.map(({ mode, cidr, hostname, dns, cni }) => [mode, cidr, hostname, dns, cni]);
+  const ports = networks.flatMap(portsOf).map(({ label, hostNetwork }) => label + hostNetwork);
+  const { length } = JSON.stringify([settings, ports]);
+  return when([
+    length > NETWORK_CHARACTERS_MAX,
+    `${subject} may have at most ${NETWORK_CHARACTERS_MAX} characters of network settings, but has ${length}; shorten the port labels and the dns and cni blocks`,
+  ]);
+}
+
+function networksOf(group: TaskGroup): NetworkResource[] {
+  return [group, ...(group.tasks ?? []).map(({ resources }) => resources)].flatMap((owner) => owner?.networks ?? []);
+}
+
+function portsOf({ reservedPorts, dynamicPorts }: NetworkResource): Port[] {
+  return [...(reservedPorts ?? []), ...(dynamicPorts ?? [])];
+}
+
 function groupSizeProblems(subject: string, group: TaskGroup, jobKeys: number, jobCharacters: number): Problems {
   const tasks = group.tasks ?? [];
-  const networks = [group, ...tasks.map(({ resources }) => resources)].flatMap((owner) => owner?.networks ?? []);
-  const ports = networks.flatMap((each) => [...(each.reservedPorts ?? []), ...(each.dynamicPorts ?? [])]);
+  const ports = networksOf(group).flatMap(portsOf);
   const upstreams = (group.services ?? []).flatMap(({ connect }) => connect?.sidecarService?.proxy?.upstreams ?? []);
   const shared = 2 * (jobKeys + keyCount(group.meta)) + 10 * ports.length + 3 * upstreams.length;
   const variablesOf = (task: Task): number => shared + 2 * keyCount(task.meta) + keyCount(task.env);
