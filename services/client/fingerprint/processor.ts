@@ -16,10 +16,11 @@ const UNKNOWN_MHZ = 1000;
 /** The names that Go uses for processor architectures, where they differ from those of Node. */
 const goArchitectures: ReadonlyMap<string, string> = new Map(Object.entries({ x64: "amd64", ia32: "386" }));
 
-export function measureProcessor(): Processor {
+export function measureProcessor(cpuDirectory = "/sys/devices/system/cpu"): Processor {
   const all = cpus();
   const cores = Math.max(1, all.length);
-  const mhz = all.map((core) => core.speed).find((speed) => speed > 0) ?? mhzFromCpuinfo() ?? UNKNOWN_MHZ;
+  const currentMhz = all.map((core) => core.speed).find((speed) => speed > 0) ?? mhzFromCpuinfo();
+  const mhz = ratedMhz(cpuDirectory, cores) ?? currentMhz ?? UNKNOWN_MHZ;
   const name = arch();
   return {
     arch: goArchitectures.get(name) ?? name,
@@ -38,6 +39,23 @@ export function usableCores(): number[] {
     return (allowed === undefined ? undefined : parseCoreList(allowed)) ?? all;
   } catch {
     return all;
+  }
+}
+
+/**
+ * Returns the average of the cores' maximum speeds, if Linux knows them. The current speed follows the load, so it would
+ * give the node another capacity at every start of the agent.
+ */
+function ratedMhz(cpuDirectory: string, cores: number): number | undefined {
+  const speeds = Array.from({ length: cores }, (_, core) => maximumKhz(cpuDirectory, core)).filter((khz) => khz > 0);
+  return speeds.length === 0 ? undefined : Math.round(speeds.reduce((sum, khz) => sum + khz) / speeds.length / 1000);
+}
+
+function maximumKhz(cpuDirectory: string, core: number): number {
+  try {
+    return Number(readFileSync(`${cpuDirectory}/cpu${core}/cpufreq/cpuinfo_max_freq`, "utf8"));
+  } catch {
+    return 0;
   }
 }
 
