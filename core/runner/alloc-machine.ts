@@ -330,24 +330,28 @@ export class AllocMachine {
   }
 
   #isDue(task: TaskMachine): boolean {
-    // After a reboot, an earlier task looks as if it ran until its driver has reported otherwise.
-    const isKnown = (other: TaskMachine): boolean => !task.isRewound || !this.#mayHaveExited(other);
+    const isBack = (other: TaskMachine): boolean => !task.isRewound || !this.#mayBeDown(other);
     switch (task.spec.stage) {
       case "prestart":
         return true;
       case "main":
         return this.#every(
           (other) => other.spec.stage === "prestart",
-          (other) => isKnown(other) && isPrestartDone(other),
+          (other) => isBack(other) && isPrestartDone(other),
         );
       case "poststart":
         return this.#every(
           (other) => other.spec.stage === "main",
-          (other) => isKnown(other) && isUp(other),
+          (other) => isBack(other) && isUp(other),
         );
       case "poststop":
         return this.#every((other) => other.spec.stage !== "poststop");
     }
+  }
+
+  /** Whether a task may be between two runs. After a reboot, it seems to run until its driver has reported otherwise. */
+  #mayBeDown(task: TaskMachine): boolean {
+    return this.#mayHaveExited(task) || ["backoff", "preparing", "starting"].includes(task.phase);
   }
 
   /** Whether all tasks that `belongs` selects satisfy `holds`. By default, it checks that they are dead. */

@@ -15,13 +15,14 @@ function start(machine: AllocMachine, name: string, run: number): void {
 }
 
 /** Returns an allocation with a running task in each stage, as the first agent after a reboot finds it. */
-function afterReboot(delayNs: number): AllocMachine {
-  const restart = { attempts: 0, intervalNs: 0, delayNs, mode: "fail", onSuccess: true } as const;
+function afterReboot(delayNs: number, crashed?: string): AllocMachine {
+  const restart = { attempts: 1, intervalNs: 1e12, delayNs, mode: "fail", onSuccess: true } as const;
   const common = { leader: false, killSignal: "SIGINT", killTimeoutNs: 5e9, shutdownDelayNs: 0, restart, hours };
   const specs = STAGES.map((stage): TaskSpec => ({ ...common, name: stage, stage, sidecar: stage !== "main" }));
   const before = new AllocMachine(specs, rules, new Prng(1), 1);
   before.begin(1);
   for (const name of STAGES) start(before, name, 1);
+  if (crashed) before.step(crashed, { kind: "exited", exit: { ...exit, isReboot: false } }, 1);
   const machine = new AllocMachine(specs, rules, new Prng(1), 2, before.snapshot());
   machine.resume(2);
   return machine;
@@ -48,6 +49,15 @@ test("a sidecar that is paused after a reboot does not hold up the main task", (
   for (const name of STAGES) machine.step(name, { kind: "exited", exit }, 2);
   machine.step("prestart", { kind: "prepared" }, 2);
   expect(phasesOf(machine)).toEqual(["paused", "preparing", "waiting"]);
+});
+
+test("after a reboot, a main task also waits for a sidecar that had crashed before", () => {
+  const machine = afterReboot(15e9, "prestart");
+  machine.step("main", { kind: "exited", exit }, 2);
+  for (const name of ["main", "prestart"]) machine.step(name, { kind: "timer", timer: "restart" }, 2);
+  expect(machine.task("main")?.phase).toBe("waiting");
+  start(machine, "prestart", 2);
+  expect(machine.task("main")?.phase).toBe("preparing");
 });
 
 test("a stop ends the tasks that wait for their stage after a reboot", () => {
