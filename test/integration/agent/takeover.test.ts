@@ -93,7 +93,14 @@ class Trial {
     const still = (value: unknown): unknown =>
       JSON.parse(JSON.stringify(value, (key, item: unknown) => (moving.test(key) ? undefined : item)));
     const paths = ["/v1/jobs", "/v1/job/writers", "/v1/allocations", "/v1/evaluations", "/v1/nodes"];
-    return still(await Promise.all(paths.map((path) => this.agent.call(path))));
+    return still(await Promise.all([this.#attributes(), ...paths.map((path) => this.agent.call(path))]));
+  }
+
+  /** Returns the attributes that determine the node's class. A change in any of them causes evaluations. */
+  async #attributes(): Promise<unknown> {
+    const [node] = await this.agent.call<{ ID: string }[]>("/v1/nodes");
+    const { Attributes } = await this.agent.call<{ Attributes: object }>(`/v1/node/${node?.ID}`);
+    return Object.fromEntries(Object.entries(Attributes).filter(([name]) => !name.startsWith("unique.")));
   }
 
   /** Returns the number of complete lines that each task wrote. Throws if a line is missing. */
