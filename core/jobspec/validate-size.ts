@@ -18,7 +18,7 @@ const TASK_INHERITED_CHARACTERS_MAX = 4 * 1024 * 1024;
 const NATIVE_CHECKS_PER_GROUP_MAX = 200;
 const MOUNTS_PER_TASK_MAX = 256;
 /** The maximum size of the names and settings in a group's networks. The servers store a copy for every allocation. */
-const NETWORK_CHARACTERS_MAX = 32_768;
+const NETWORK_CHARACTERS_MAX = 16_384;
 
 /** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
 export function sizeProblems(job: Job): Problems {
