@@ -44,6 +44,6 @@ export {
   type WorkloadName,
 } from "./node-stream.ts";
 export { type AllocationChanges, encodedJob, type PushedChanges, PushReader, splitPush } from "./push.ts";
-export { packReport, reportBytes } from "./report.ts";
+export { packReport, reportBytes, reportChecksum } from "./report.ts";
 export { CsiAnswer, CsiCall } from "./csi.ts";
 export { type AllocCounters, UsageCounters } from "./usage-counters.ts";

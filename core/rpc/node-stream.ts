@@ -134,6 +134,8 @@ const pushedAllocationFields = {
   allocModifyIndex: int(12),
   createTimeMs: instantMs(13),
   modifyTimeMs: instantMs(14),
+  /** The `reportChecksum` of what the servers know. It is set only for the live allocations in a complete list. */
+  reportChecksum: int(15, { nullable: true }),
 };
 /** An allocation without the fields that can be derived from its job. */
 export interface PushedAllocation extends InferFields<typeof pushedAllocationFields> {}

@@ -6,7 +6,7 @@ import { AllocationPush, type AllocationChanges, type PushedChanges, PushReader,
 
 function batchOf(count: number): PushedChanges {
   const jobs = [sampleJob({ id: "a" }), sampleJob({ id: "b" })] as const;
-  const common = { group: "web", placement: null, control: null, evalId: "", deploymentId: "" };
+  const common = { group: "web", placement: null, control: null, reportChecksum: null, evalId: "", deploymentId: "" };
   const times = { createIndex: 1, allocModifyIndex: 1, createTimeMs: 1, modifyTimeMs: 1 };
   const changed = Array.from({ length: count }, (_, at) => ({
     job: jobs[at % 2 === 0 ? 0 : 1],

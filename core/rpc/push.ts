@@ -12,6 +12,7 @@ export interface AllocationChanges {
   readonly restoreIndex?: number | undefined;
   readonly nodeRemovalIndex?: number | undefined;
   readonly traceParents?: Readonly<Record<string, string>> | undefined;
+  readonly reportChecksums?: ReadonlyMap<string, number> | undefined;
   readonly changed: readonly Allocation[];
   readonly removed: readonly string[];
 }
@@ -77,6 +78,7 @@ class Part {
       allocModifyIndex: allocation.allocModifyIndex,
       createTimeMs: allocation.createTimeMs,
       modifyTimeMs: allocation.modifyTimeMs,
+      reportChecksum: allocation.reportChecksum,
     });
   }
 
@@ -129,6 +131,7 @@ function byJob(changed: PushedChanges["changed"]): PushedChanges["changed"] {
 export class PushReader {
   #changed: Allocation[] = [];
   #removed: string[] = [];
+  #reportChecksums: Map<string, number> | undefined;
 
   /**
    * Returns the batch if this was its last part, and undefined otherwise. The failure is `corrupt` if an allocation
@@ -157,6 +160,7 @@ export class PushReader {
       const allocation = allocationOf(pushed, job.value);
       if (!allocation.ok) return allocation;
       this.#changed.push(allocation.value);
+      if (pushed.reportChecksum !== null) (this.#reportChecksums ??= new Map()).set(pushed.id, pushed.reportChecksum);
     }
     for (const id of removed ?? []) this.#removed.push(id);
     if (goesOn) return ok(undefined);
@@ -166,16 +170,18 @@ export class PushReader {
       regionId,
       changed: this.#changed,
       removed: this.#removed,
+      reportChecksums: this.#reportChecksums,
       ...(traceParents && { traceParents }),
     };
     this.#changed = [];
     this.#removed = [];
+    this.#reportChecksums = undefined;
     return ok({ ...batch, restoreIndex: restoreIndex ?? undefined, nodeRemovalIndex: nodeRemovalIndex ?? undefined });
   }
 }
 
 function allocationOf(pushed: PushedAllocation, job: Job): Result<Allocation> {
-  const { group: name, nameIndex, placement, control, ...known } = pushed;
+  const { group: name, nameIndex, placement, control, reportChecksum: _, ...known } = pushed;
   const group = job.taskGroups?.find((each) => each.name === name);
   if (!group) return err("corrupt", `allocation ${pushed.id} names group ${JSON.stringify(name)}, which its job lacks`);
   const parts = { job, group, nameIndex, placement: placement ?? undefined, control: control ?? undefined };

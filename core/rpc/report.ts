@@ -1,3 +1,4 @@
+import { crc32c, utf8Encode } from "#core/base";
 import {
   type AllocDeploymentStatus,
   AllocationDetails,
@@ -33,6 +34,21 @@ const SERVICE_BYTES = 16;
 export function packReport(news: AllocationNews): AllocationReport {
   const { id, clientStatus, deploymentStatus, services = null } = news;
   return { id, clientStatus, isHealthy: deploymentStatus?.healthy ?? null, details: packDetails(news), services };
+}
+
+/**
+ * Sums up a report, or what the servers have stored of one. By comparing the two, a node finds the reports that servers
+ * have lost by going back to a snapshot, without repeating all of them whenever it reconnects.
+ */
+export function reportChecksum({
+  details,
+  services,
+  isHealthy,
+}: Omit<AllocationReport, "id" | "clientStatus">): number {
+  const offered = (services ?? []).map(({ key, name, tags, address, port, notReady }) =>
+    [key, name, tags, address, port, notReady].join(),
+  );
+  return crc32c(utf8Encode([isHealthy, ...offered.sort()].join()), crc32c(details));
 }
 
 /** Estimates the size of the parts of a report whose length is not fixed. */

@@ -1,7 +1,7 @@
 import type { Clock } from "#core/base";
 import type { Job } from "#core/model";
-import type { PushedChanges } from "#core/rpc";
-import { type ChangeSet, jobOf, placementOf, type Store } from "#core/store";
+import { type PushedChanges, reportChecksum } from "#core/rpc";
+import { type ChangeSet, jobOf, placementOf, servicesAt, type Store } from "#core/store";
 
 type Push = (batch: PushedChanges) => void;
 
@@ -138,7 +138,9 @@ export class Pushes {
   #fullBatch(nodeId: string): PushedChanges {
     const store = this.#ports.store();
     const jobs = new Map<Job, Job>();
-    const changed = store.allocations.ofNode(store.nodes.slotOf(nodeId)).map((slot) => pushed(store, slot, jobs));
+    const changed = store.allocations
+      .ofNode(store.nodes.slotOf(nodeId))
+      .map((slot) => pushed(store, slot, jobs, checksumAt(store, slot)));
     const { lastIndex: index, regionId, restoration } = store;
     const nodeRemovalIndex = store.nodeRemovals.indexOf(nodeId);
     return { index, isFull: true, regionId, restoreIndex: restoration.index, nodeRemovalIndex, changed, removed: [] };
@@ -158,12 +160,27 @@ function newFeed(nodeId: string): Feed {
 }
 
 function changesOf(store: Store, { changed: slots = [], removed = [] }: Feed, jobs: Map<Job, Job>): PushedChanges {
-  const changed = (slots.length > 1 ? [...new Set(slots)] : slots).map((slot) => pushed(store, slot, jobs));
+  const changed = (slots.length > 1 ? [...new Set(slots)] : slots).map((slot) => pushed(store, slot, jobs, null));
   return { index: store.lastIndex, isFull: false, regionId: store.regionId, changed, removed };
 }
 
+function checksumAt({ allocations }: Store, slot: number): number | null {
+  if (!allocations.isLiveAt(slot)) return null;
+  const health = allocations.healthAt(slot);
+  return reportChecksum({
+    details: allocations.bytes.get(allocations.columns.details.get(slot)),
+    services: servicesAt(allocations, slot),
+    isHealthy: health === "undecided" ? null : health === "healthy",
+  });
+}
+
 /** Describes an allocation for its node. `jobs` remembers what `jobOf` has returned for each job. */
-function pushed(store: Store, slot: number, jobs: Map<Job, Job>): PushedChanges["changed"][number] {
+function pushed(
+  store: Store,
+  slot: number,
+  jobs: Map<Job, Job>,
+  checksum: number | null,
+): PushedChanges["changed"][number] {
   const { allocations } = store;
   const { columns, bytes } = allocations;
   const placed = allocations.jobAt(slot);
@@ -185,6 +202,7 @@ function pushed(store: Store, slot: number, jobs: Map<Job, Job>): PushedChanges[
       allocModifyIndex: columns.allocModifyIndex.get(slot),
       createTimeMs: columns.createTimeMs.get(slot),
       modifyTimeMs: columns.modifyTimeMs.get(slot),
+      reportChecksum: checksum,
     },
   };
 }
