@@ -1,18 +1,20 @@
 import { join } from "node:path";
 import { err, failureOf, isCausedByNode, type Logger, ok, type Result } from "#core/base";
-import { type Allocation, type ClientStatus, hasEnded, hasStickyDisk, isBatchJob } from "#core/model";
+import { type Allocation, hasEnded, hasStickyDisk, isBatchJob } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocSnapshot, events } from "#core/runner";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
-import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
+import { allocPlaces, handOnData, hasData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import { sleep } from "#client/waiting";
 import { desiredStateKey } from "./desired-state.ts";
 import { isOfEarlierNode, onThisNode, stopEarlierNode } from "./earlier-node.ts";
-import { groupIn, isInTheWayOf, needsNodeAlone } from "./occupancy.ts";
+import { isListedAsFinished, statusAfter, withListedEnd } from "./listed-status.ts";
+import { groupIn, isSticky, unnamedOccupantOf } from "./occupancy.ts";
 import { Predecessors } from "./predecessors.ts";
 import type { RegionMemory } from "./region-memory.ts";
-import { stopUnlisted } from "./unlisted.ts";
+import type { StatusReporter } from "./reporter.ts";
+import { KeptDisks, stopUnlisted } from "./unlisted.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
 const MOVE_RETRY_MS = 1_000;
@@ -25,10 +27,8 @@ export interface AllocationsOptions {
   readonly environment: AllocEnvironment;
   readonly store: AllocStore;
   readonly region: RegionMemory;
-  readonly report: (report: AllocReport) => void;
+  readonly reporter: Pick<StatusReporter, "report" | "forget" | "hasToldEnd" | "checksumOf">;
   readonly changed: (allocId: string) => void;
-  readonly forget: (allocId: string) => void;
-  readonly hasToldEnd: (allocId: string) => boolean;
   readonly keepLogs: (allocId: string) => Promise<void>;
   /** Called once the state of every task that may have ended unnoticed is known. */
   readonly recovered: () => void;
@@ -42,7 +42,8 @@ export class Allocations {
   readonly #options: AllocationsOptions;
   readonly #logger: Logger;
   readonly #runners = new Map<string, AllocRunner>();
-  readonly #predecessors = new Predecessors(this.#runners);
+  readonly #predecessors = new Predecessors(this.#runners, (runner) => this.#hasData(runner));
+  readonly #keptDisks: KeptDisks;
   /**
    * New allocations that wait for a replaced or evicted allocation to release its resources, by that allocation's id.
    */
@@ -64,6 +65,7 @@ export class Allocations {
   constructor(options: AllocationsOptions) {
     this.#options = options;
     this.#logger = options.environment.logger;
+    this.#keptDisks = new KeptDisks(options.environment, (allocId) => this.#drop(allocId));
   }
 
   get size(): number {
@@ -86,7 +88,9 @@ export class Allocations {
   /** The ids of the finished allocations that can be removed, in the order in which they ended. */
   get endedIds(): readonly string[] {
     const { disks } = this.#options.environment;
-    return [...this.#ended.keys()].filter((id) => !disks.isHeld(id) && this.#isRemovable(id));
+    return [...this.#ended.keys()].filter(
+      (id) => !disks.isHeld(id) && !this.#keptDisks.has(id) && this.#isRemovable(id),
+    );
   }
 
   /**
@@ -97,7 +101,7 @@ export class Allocations {
   #isRemovable(allocId: string): boolean {
     if (this.#destroying.has(allocId) || this.#waiting.has(allocId)) return false;
     if (this.#options.region.isForgotten(allocId) && !this.#runners.get(allocId)?.isStopping) return false;
-    return this.#unwanted.has(allocId) || this.#options.hasToldEnd(allocId);
+    return this.#unwanted.has(allocId) || this.#options.reporter.hasToldEnd(allocId);
   }
 
   get isQuiet(): boolean {
@@ -188,8 +192,10 @@ export class Allocations {
   async #apply(batch: AllocationBatch): Promise<void> {
     const { clock, timers } = this.#options.environment;
     let endMs = clock.monotonicMs() + SLICE_MS;
+    if (this.#isDetached) return;
     this.#predecessors.note(batch);
     // Stops come first, so that a new allocation knows which ones it has to wait for.
+    for (const id of this.#endedBy(batch)) this.#dropUnlisted(id);
     const rank = ({ desiredStatus }: Allocation): number => Number(desiredStatus === "run");
     for (const allocation of batch.changed.toSorted((one, other) => rank(one) - rank(other))) {
       // The next agent gets the remaining allocations from the servers.
@@ -202,8 +208,9 @@ export class Allocations {
     if (this.#isDetached) return;
     this.#releaseReports();
     for (const allocation of batch.changed)
-      if (batch.isFull || allocation.clientStatus === "unknown") this.#repeatReport(allocation);
-    for (const id of [...batch.removed, ...this.#endedBy(batch)]) this.#drop(id);
+      if (batch.isFull || allocation.clientStatus === "unknown")
+        this.#repeatReport(allocation, batch.reportChecksums?.get(allocation.id));
+    for (const id of batch.removed) this.#drop(id);
   }
 
   /** Sends the reports that have waited for the first batch. */
@@ -217,7 +224,7 @@ export class Allocations {
   repeatFinishedWork(): void {
     for (const runner of this.all) {
       if (runner.isDone || !runner.hasFinishedWork) continue;
-      this.#options.forget(runner.allocation.id);
+      this.#options.reporter.forget(runner.allocation.id);
       this.#report(runner.report);
     }
   }
@@ -226,10 +233,12 @@ export class Allocations {
    * Reports an allocation again if the servers have it in an older state. They may have missed a report, may have been restored
    * from a backup, or may not have reached this node for a while.
    */
-  #repeatReport({ id, clientStatus }: Allocation): void {
+  #repeatReport({ id, clientStatus }: Allocation, checksum: number | undefined): void {
     const report = this.#runners.get(id)?.report;
-    if (report === undefined || report.status.status === clientStatus) return;
-    this.#options.forget(id);
+    if (report === undefined) return;
+    const isKnown = checksum === undefined || checksum === this.#options.reporter.checksumOf(report);
+    if (isKnown && report.status.status === clientStatus) return;
+    this.#options.reporter.forget(id);
     this.#report(report);
   }
 
@@ -244,8 +253,8 @@ export class Allocations {
     if (!this.#isInformed && !hasEnded(report.status.status)) return;
     const runner = this.#runners.get(id);
     const isHeld = clientStatus === "lost" && report.status.status !== "complete";
-    if (isHeld && !runner?.isDone && !runner?.hasFinishedWork) this.#options.forget(id);
-    else this.#options.report(withListedEnd(report));
+    if (isHeld && !runner?.isDone && !runner?.hasFinishedWork) this.#options.reporter.forget(id);
+    else this.#options.reporter.report(withListedEnd(report));
   }
 
   #endedBy(batch: AllocationBatch): readonly string[] {
@@ -279,6 +288,7 @@ export class Allocations {
   detachAll(): void {
     this.#isDetached = true;
     for (const runner of this.#runners.values()) runner.detach();
+    this.#keptDisks.close();
     this.#options.store.close();
   }
 
@@ -303,9 +313,10 @@ export class Allocations {
     this.#runners.delete(allocId);
     this.#ended.delete(allocId);
     this.#unwanted.delete(allocId);
+    this.#keptDisks.release(allocId);
     this.#destroying.delete(allocId);
     this.#options.region.removed(allocId);
-    this.#options.forget(allocId);
+    this.#options.reporter.forget(allocId);
     return true;
   }
 
@@ -329,6 +340,8 @@ export class Allocations {
   }
 
   #update(runner: AllocRunner, sent: Allocation): void {
+    this.#unwanted.delete(sent.id);
+    this.#keptDisks.release(sent.id);
     // The servers no longer send a job that was purged, but its tasks must still be stopped according to its settings.
     const job = sent.job ?? runner.allocation.job;
     const allocation = { ...sent, job, clientStatus: statusAfter(runner, sent) };
@@ -355,19 +368,12 @@ export class Allocations {
   /** Begins a new allocation as soon as the allocations whose place it takes have ended. */
   #begin(runner: AllocRunner): void {
     if (!runner.isWanted) return runner.stop(true);
-    const occupant = this.#predecessors.occupantOf(runner.allocation) ?? this.#unnamedOccupantOf(runner.allocation);
+    const occupant = this.#predecessors.occupantOf(runner.allocation) ?? unnamedOccupantOf(runner.allocation, this.all);
     if (occupant) return this.#wait(occupant, runner);
     const previous = this.#predecessors.dataSourceOf(runner.allocation);
-    if (previous) this.#replace(previous, runner, 0);
+    if (previous?.isDone === false) this.#wait(previous, runner);
+    else if (previous) this.#replace(previous, runner, 0);
     else runner.begin();
-  }
-
-  /**
-   * Finds an allocation in the way that the servers have not named as the predecessor. They name none when a stopped
-   * job is run again, or when a system job without a sticky disk returns to a node that was down.
-   */
-  #unnamedOccupantOf(allocation: Allocation): AllocRunner | undefined {
-    return needsNodeAlone(allocation) ? [...this.all].find((runner) => isInTheWayOf(runner, allocation)) : undefined;
   }
 
   #wait({ allocation: { id } }: AllocRunner, runner: AllocRunner): void {
@@ -393,6 +399,10 @@ export class Allocations {
     this.#options.environment.timers.after(MOVE_RETRY_MS, () => {
       if (!this.#isDetached) this.#beginFollowers(previous, isFull ? 1 : failures + 1);
     });
+  }
+
+  #hasData({ allocation }: AllocRunner): boolean {
+    return isSticky(allocation) && hasData(allocPlaces(this.#options.environment.allocDirectory, allocation.id));
   }
 
   #moveData({ allocation: previous }: AllocRunner, { allocation }: AllocRunner): Result<void> {
@@ -439,8 +449,7 @@ export class Allocations {
     this.#report(report);
     if (this.#unsure.has(id) && this.#runners.get(id)?.mayHaveExited === false) this.#becameSure(id);
     if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
-    const group = groupIn(report.allocation);
-    if (group && hasStickyDisk(group)) this.#options.environment.disks.hold(id);
+    if (isSticky(report.allocation)) this.#options.environment.disks.hold(id);
     this.#ended.set(id, this.#options.environment.clock.nowMs());
     const ended = this.#runners.get(id);
     if (ended) this.#beginFollowers(ended, 0);
@@ -453,6 +462,13 @@ export class Allocations {
     if (this.#unsure.size === 0) this.#options.recovered();
   }
 
+  #dropUnlisted(allocId: string): void {
+    const runner = this.#runners.get(allocId);
+    if (!runner || this.#unwanted.has(allocId) || !this.#hasData(runner)) return this.#drop(allocId);
+    if (!runner.isDone) stopUnlisted(runner, this.#options.store, this.#logger);
+    this.#keptDisks.keep(runner.allocation);
+  }
+
   /**
    * Handles an allocation that the servers have removed: stops its tasks, and deletes its files once they have ended.
    */
@@ -461,36 +477,11 @@ export class Allocations {
     if (runner === undefined) return;
     this.#unwanted.add(allocId);
     if (runner.isDone) return void this.destroy(allocId);
-    stopUnlisted(runner, this.#logger);
+    stopUnlisted(runner, this.#options.store, this.#logger);
   }
-}
-
-/**
- * Returns the status to store when the servers send an allocation again. After a snapshot is restored, the servers may
- * again want to run a batch allocation that they had already stopped. It then counts as lost, because `complete` would
- * tell them that the work is done. It stays lost even if an earlier report of `complete` reaches them first.
- */
-function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
-  const isWantedAgain = !isWanted && sent.desiredStatus === "run";
-  if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
-  // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
-  return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
 }
 
 /** Whether an allocation has yet to begin. One that waits has stored progress if the servers have changed it. */
 function isUntouched({ beganAtMs, isStopping, tasks }: AllocSnapshot): boolean {
   return beganAtMs === 0 && !isStopping && Object.values(tasks).every(({ phase }) => phase === "waiting");
-}
-
-/** Whether the servers have accepted a report that the allocation has ended by itself. */
-function isListedAsFinished({ desiredStatus, clientStatus }: Allocation): boolean {
-  return desiredStatus === "run" && (clientStatus === "complete" || clientStatus === "failed");
-}
-
-/** Keeps a report from changing the outcome of an allocation that the servers list as finished. */
-function withListedEnd(report: AllocReport): AllocReport {
-  const { clientStatus, clientDescription } = report.allocation;
-  if (!isListedAsFinished(report.allocation) || report.status.status === clientStatus) return report;
-  const status = clientStatus === "failed" ? "failed" : "complete";
-  return { ...report, status: { status, description: clientDescription } };
 }

@@ -160,9 +160,7 @@ export class ClientNode {
       environment: this.#environment(parts),
       store,
       region: this.#region,
-      report: (report) => this.#reporter.report(report),
-      forget: (allocId) => this.#reporter.forget(allocId),
-      hasToldEnd: (allocId) => this.#reporter.hasToldEnd(allocId),
+      reporter: this.#reporter,
       keepLogs: (allocId) => this.logs.keep(allocId),
       changed: (allocId) => this.#contact.changed(allocId),
       recovered: () => this.#settle(),
@@ -446,7 +444,8 @@ export class ClientNode {
   }
 
   #listed(): void {
-    if (this.#hasList) return this.#presence.reached();
+    // The servers may have gone back to an older description of this node. They write nothing if it is up to date.
+    if (this.#hasList) return this.#presence.changed();
     this.#hasList = true;
     this.#settle();
   }

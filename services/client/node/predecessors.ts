@@ -1,14 +1,17 @@
 import { type Allocation, hasEnded } from "#core/model";
 import type { AllocRunner } from "#client/alloc";
 import type { AllocationBatch } from "#client/link";
+import { isSticky } from "./occupancy.ts";
 
 /** Finds the earlier allocations on this node whose place or data a new allocation takes. */
 export class Predecessors {
   readonly #runners: ReadonlyMap<string, AllocRunner>;
   /** The predecessors of ended allocations. One that was lost before this node received it has no runner to ask. */
   readonly #ofEnded = new Map<string, string>();
+  readonly #hasData: (runner: AllocRunner) => boolean;
 
-  constructor(runners: ReadonlyMap<string, AllocRunner>) {
+  constructor(runners: ReadonlyMap<string, AllocRunner>, hasData: (runner: AllocRunner) => boolean) {
+    this.#hasData = hasData;
     this.#runners = runners;
   }
 
@@ -19,10 +22,29 @@ export class Predecessors {
     for (const id of removed) this.#ofEnded.delete(id);
   }
 
-  /** Finds the predecessor that has the data. One that was stopped before it began has never received it. */
-  dataSourceOf({ previousAllocation }: Allocation): AllocRunner | undefined {
+  /**
+   * Finds the allocation that has the data. After a restore, the servers name one that has long since handed its data to
+   * a successor, or they ask for that old allocation itself.
+   */
+  dataSourceOf(next: Allocation): AllocRunner | undefined {
+    const named = this.#lastBegunBefore(next);
+    if (!isSticky(next) || (named && this.#hasData(named))) return named;
+    const successors = this.#successorsOf(named?.allocation.id ?? (next.previousAllocation || next.id));
+    return successors.find((each) => (each.isStopping || each.isDone) && this.#hasData(each)) ?? named;
+  }
+
+  /** A predecessor that was stopped before it began has never received the data. */
+  #lastBegunBefore({ previousAllocation }: Allocation): AllocRunner | undefined {
     const previous = this.#nearest(previousAllocation);
-    return previous?.hasBegun === false ? (this.dataSourceOf(previous.allocation) ?? previous) : previous;
+    return previous?.hasBegun === false ? (this.#lastBegunBefore(previous.allocation) ?? previous) : previous;
+  }
+
+  /** Returns an allocation and those that have replaced it, directly or through others. */
+  #successorsOf(allocId: string): AllocRunner[] {
+    const found = new Set([allocId]);
+    for (const earlier of found)
+      for (const [id, { allocation }] of this.#runners) if (allocation.previousAllocation === earlier) found.add(id);
+    return [...found].flatMap((id) => this.#runners.get(id) ?? []);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type Clock, type FailureCode, type Logger, retryClass, type TimerHandle, type Timers } from "#core/base";
 import { AllocNetworkStatus, hasEnded } from "#core/model";
+import { packReport, reportChecksum } from "#core/rpc";
 import { empty } from "#core/schema";
 import type { AllocReport } from "#client/alloc";
 import type { AllocationUpdate, ServerLink } from "#client/link";
@@ -72,6 +73,10 @@ export class StatusReporter {
     if (this.#toldServices.get(id) === digest) return this.#waiting.get(id)?.services ?? null;
     this.#toldServices.set(id, digest);
     return services;
+  }
+
+  checksumOf(report: AllocReport): number {
+    return reportChecksum(packReport(this.#updateOf(report)));
   }
 
   /** Whether the servers have accepted the final status of an allocation, or have refused it for good. */

@@ -138,6 +138,11 @@ export function makeTaskDirectory(places: TaskPlaces, owner?: Owner): Result<voi
   });
 }
 
+/** Whether an allocation has the data of its sticky disk, which it has from its start until `handOnData`. */
+export function hasData({ shared }: AllocPlaces): boolean {
+  return existsSync(join(shared, "data"));
+}
+
 /**
  * Moves the data of an ended allocation to its replacement (`ephemeral_disk.sticky`): the folder `alloc/data`, and the
  * folder `local` of each task. If a folder is missing, it has been moved before. Other users cannot reach the data until

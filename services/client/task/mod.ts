@@ -8,6 +8,7 @@ export {
   admitData,
   closeAllocDirectory,
   handOnData,
+  hasData,
   isDiskFull,
   isTaskFolder,
   makeAllocDirectory,
