@@ -9,6 +9,7 @@ export {
   nextCheckMs,
 } from "./check-state.ts";
 export { type Choice, parseChoice } from "./choose.ts";
+export { isDeclaredService, type OfferingFacts } from "./declared.ts";
 export {
   answerDns,
   DNS_INSTANCES_MAX,

@@ -10,6 +10,7 @@ import {
   type Service,
   type TaskGroup,
 } from "#core/model";
+import { malformedValue } from "./malformed.ts";
 import { meshEndpointOf } from "./mesh-endpoint.ts";
 import { isProxyUseless, type Serving } from "./serving.ts";
 
@@ -65,12 +66,16 @@ export function serviceKey(
   owner: ServiceOwner,
   { group, resolve }: Pick<OfferedFrom, "group" | "resolve">,
 ): string {
-  return `${owner ?? `group-${group.name}`}-${resolve(name, owner)}-${resolve(portLabel, owner)}`;
+  return `${keyPrefix(owner, group)}-${resolve(name, owner)}-${resolve(portLabel, owner)}`;
+}
+
+export function keyPrefix(owner: ServiceOwner, group: TaskGroup): string {
+  return owner ?? `group-${group.name}`;
 }
 
 /**
  * Resolves the name, tags, address and port of a service. Returns undefined if the service refers to a port or address
- * that the allocation does not have.
+ * that the allocation does not have. Throws if a value is malformed, because the servers would silently drop the service.
  */
 function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): OfferedService | undefined {
   const { allocation, resolve } = from;
@@ -84,7 +89,7 @@ function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): Offere
     address: service.address === "" ? place.address : of(service.address),
     port: place.port,
   };
-  return {
+  const offered = {
     key: serviceKey(service, owner, from),
     name,
     ...own,
@@ -95,6 +100,9 @@ function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): Offere
       from,
     ),
   };
+  const fault = malformedValue(offered, service);
+  if (fault) throw new FailureError(failure("invalid", `service ${JSON.stringify(service.name)}: ${fault}`));
+  return offered;
 }
 
 /** Returns the address at which the sidecar of a service accepts calls, or undefined if the service has no sidecar. */

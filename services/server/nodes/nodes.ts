@@ -5,6 +5,7 @@ import { computedClassOf } from "#core/scheduler";
 import type { ChangeSet } from "#core/store";
 import { type NodeChange, proposeWith } from "#server/leader";
 import { admitNode } from "./admission.ts";
+import { credibleReports } from "./credible-reports.ts";
 import { withPlacedCsiPlugins } from "./csi-plugins.ts";
 import { hasChangedForScheduling, isDifferent } from "./facts.ts";
 import { Pushes, type PushesPorts } from "./pushes.ts";
@@ -110,7 +111,12 @@ export class Nodes {
   async report(nodeId: string, secretId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
     const node = this.#recognize(nodeId, secretId) ?? (await this.identify(nodeId, secretId));
     if (!node.ok) return node;
-    return reports.length === 0 && !mustReport(node.value) ? ok(undefined) : this.#reports.add(nodeId, reports);
+    if (reports.length === 0 && !mustReport(node.value)) return ok(undefined);
+    const credible = (): readonly AllocationReport[] => credibleReports(this.#ports.store(), nodeId, reports);
+    if (credible() === reports) return this.#reports.add(nodeId, reports);
+    // A node sends its services only once, so they must not be dropped because of a stale state.
+    const current = await this.#ports.current();
+    return current.ok ? this.#reports.add(nodeId, credible()) : current;
   }
 
   endUnderway(allocId: string): Promise<unknown> | undefined {

@@ -228,7 +228,7 @@ function jobOfReport(store: Store, nodeId: string, { id: allocId, clientStatus }
  * Leaves out details and services that are too large to be stored. The report is not refused, because the scheduler
  * needs its status.
  */
-function withinSizeLimits(report: AllocationReport): AllocationReport {
+export function withinSizeLimits(report: AllocationReport): AllocationReport {
   if (report.services === null && report.details.length <= RECORD_BYTES_MAX) return report;
   const details = report.details.length > RECORD_BYTES_MAX ? new Uint8Array() : report.details;
   const services = (report.services ?? []).length > SERVICES_PER_GROUP_MAX ? null : report.services;
