@@ -21,3 +21,4 @@ export {
 } from "./dns-answer.ts";
 export { type OfferedFrom, offeredServices, placeOf, serviceKey } from "./offered.ts";
 export { isProxyUseless, type Serving, servingNow } from "./serving.ts";
+export { fitsPattern, patternMaker } from "./text-pattern.ts";

@@ -94,7 +94,7 @@ function serviceIdentity(group: TaskGroup, taskName: string, cluster: string, na
  * Whether a name with `${…}` references could be interpolated to `name`. Only the node can interpolate, so this
  * compares the text before the first reference and after the last.
  */
-export function mayBecome(written: string, name: string): boolean {
+function mayBecome(written: string, name: string): boolean {
   const first = written.indexOf("${");
   return (
     first >= 0 && name.startsWith(written.slice(0, first)) && name.endsWith(written.slice(written.lastIndexOf("}") + 1))

@@ -20,5 +20,4 @@ export {
   consulIdentityName,
   consulToken,
   isConsulIdentity,
-  mayBecome,
 } from "./consul-claims.ts";

@@ -1,4 +1,5 @@
-import { mayBecome, mayRunTasks } from "#core/keyring";
+import { fitsPattern, patternMaker } from "#core/discovery";
+import { mayRunTasks } from "#core/keyring";
 import type { MeshTopic, Service } from "#core/model";
 import type { Store } from "#core/store";
 import { servedServices } from "./catalogue.ts";
@@ -16,8 +17,8 @@ const CALLER_TOPICS: readonly MeshTopic[] = ["chain", "proxies", "endpoints", "h
 /** Says what a node may do in the mesh. All rights come from the services of its unfinished allocations. */
 export class NodeRights {
   readonly #store: Store;
-  /** The node's services that are part of the native mesh, by namespace. */
-  readonly #services = new Map<string, Set<Service>>();
+  /** The node's services that are part of the native mesh, with the slots of their allocations, by namespace. */
+  readonly #services = new Map<string, { readonly service: Service; readonly slot: number }[]>();
   /** The namespaces that the upstreams of those services refer to. */
   readonly #called = new Set<string>();
   #hasMeshGateway = false;
@@ -28,7 +29,7 @@ export class NodeRights {
     for (const slot of allocations.ofNode(nodes.slotOf(nodeId)).filter((each) => mayRunTasks(store, each))) {
       const { job, group } = allocations.versionAt(slot);
       for (const service of group.services ?? [])
-        if (service.provider === "nomad" && service.connect) this.#add(job.namespace, service);
+        if (service.provider === "nomad" && service.connect) this.#add(job.namespace, service, slot);
     }
   }
 
@@ -43,9 +44,20 @@ export class NodeRights {
 
   /** Whether the node may have the certificate of a service, because it runs the service or a gateway in front of it. */
   mayActAs(namespace: string, name: string): boolean {
-    return [...(this.#services.get(namespace) ?? [])].some(
-      (own) => own.name === name || mayBecome(own.name, name) || this.#terminates(namespace, own, name),
+    return (this.#services.get(namespace) ?? []).some(
+      ({ service, slot }) => this.#mayBeNamed(service, slot, name) || this.#terminates(namespace, service, name),
     );
+  }
+
+  #mayBeNamed(service: Service, slot: number, name: string): boolean {
+    if (!service.name.includes("${")) return service.name === name;
+    const { allocations, nodes } = this.#store;
+    const { job, group } = allocations.versionAt(slot);
+    return fitsPattern(patternMaker(job, group)(service.name), name, {
+      allocId: allocations.idAt(slot),
+      nameIndex: allocations.columns.nameIndex.get(slot),
+      nodeId: nodes.idAt(allocations.columns.node.get(slot)),
+    });
   }
 
   #terminates(namespace: string, { name: gateway, connect }: Service, name: string): boolean {
@@ -54,8 +66,10 @@ export class NodeRights {
     return served.value.some((each) => each.Service.Name === name);
   }
 
-  #add(namespace: string, service: Service): void {
-    this.#services.set(namespace, (this.#services.get(namespace) ?? new Set<Service>()).add(service));
+  #add(namespace: string, service: Service, slot: number): void {
+    const services = this.#services.get(namespace) ?? [];
+    services.push({ service, slot });
+    this.#services.set(namespace, services);
     if (namespace === "default" && service.connect?.gateway?.mesh) this.#hasMeshGateway = true;
     for (const upstream of service.connect?.sidecarService?.proxy?.upstreams ?? [])
       if (upstream.destinationNamespace !== "") this.#called.add(upstream.destinationNamespace);

@@ -37,7 +37,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["base", "values", "config"],
   template: ["base", "values"],
   mesh: ["base", "values"],
-  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh", "canary"],
+  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh", "canary", "discovery"],
   scheduler: [...nounsOnWire, "store", "diff"],
   pipeline: [...nounsOnWire, "store", "fsm", "scheduler"],
   why: [...nounsOnWire, "store", "scheduler", "rollout", "leases"],
