@@ -103,8 +103,8 @@ export interface AllocReport {
   readonly network?: AllocNetworkStatus | undefined;
   readonly status: DescribedStatus;
   readonly taskStates: Readonly<Record<string, TaskState>>;
-  /** The services that the allocation offers now. Null if its job has none that Drover registers. */
-  readonly services: readonly OfferedService[] | null;
+  /** The services that the allocation offers now. */
+  readonly services: readonly OfferedService[];
 }
 
 export interface AllocObserver {

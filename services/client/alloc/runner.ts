@@ -163,7 +163,7 @@ export class AllocRunner {
       status: isLost ? this.#machine.statusOfLost() : this.#machine.status(),
       taskStates: this.#machine.taskStates(),
       network: this.#services.network,
-      services: this.#services.offered(this.#group),
+      services: this.#services.offered,
     };
   }
 

@@ -74,7 +74,7 @@ export class AllocServices {
     this.#network = this.#environment.networks.statusOf(of.allocation.id) ?? this.#network;
     if (hasServices(of.group, "consul"))
       this.#consul ??= new ConsulServices(of.allocation.id, this.#environment, this.#hooks);
-    if (!this.#consul && !hasServices(of.group, "nomad")) return ok(undefined);
+    if (!this.#consul && !this.#found && !hasServices(of.group, "nomad")) return ok(undefined);
     // Consul is not updated during a takeover, because a driver knows the address of a task only after recovering it.
     const isPremature = isRecovering() && !machine.isStopping;
     const serving = this.#serving(of.group, machine);
@@ -90,9 +90,7 @@ export class AllocServices {
     return updated?.ok === false ? updated : found;
   }
 
-  /** Returns the services that the allocation offers, or null if its job has none that Drover registers. */
-  offered(group: TaskGroup): readonly OfferedService[] | null {
-    if (!hasServices(group, "nomad")) return null;
+  get offered(): readonly OfferedService[] {
     const { notReady } = this.#checks;
     return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: each.notReady || notReady.has(each.key) }));
   }

@@ -32,7 +32,7 @@ beforeEach(() => {
   reporter = new StatusReporter({ ...options, signal: new AbortController().signal });
 });
 
-function report(id: string, status: "running" | "complete", services: AllocReport["services"] = null): AllocReport {
+function report(id: string, status: "running" | "complete", services: AllocReport["services"] = []): AllocReport {
   const allocation = allocationOf(id, jobOf("job", "batch", [shellTask("main", "")]));
   const state = status === "running" ? "running" : "dead";
   return {

@@ -68,7 +68,7 @@ export class StatusReporter {
    * Returns the services of an allocation if the servers do not know them yet. Unchanged services are not sent again,
    * because that would bring back a registration that somebody has removed by hand.
    */
-  #newServices({ allocation: { id }, services }: AllocReport): AllocReport["services"] {
+  #newServices({ allocation: { id }, services }: AllocReport): AllocationUpdate["services"] {
     const digest = JSON.stringify(services);
     if (this.#toldServices.get(id) === digest) return this.#waiting.get(id)?.services ?? null;
     this.#toldServices.set(id, digest);

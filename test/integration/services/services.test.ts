@@ -83,6 +83,21 @@ test("a service answers at its address, and is gone before its task is stopped",
   expect([await instances("shop-main"), await call(instance)]).toEqual([[], "shop"]);
 });
 
+test("an update in place that removes the last service removes its registration and its check", async () => {
+  const Networks = [{ DynamicPorts: [{ Label: "http" }] }];
+  const Checks = [{ Type: "tcp", Interval: SECOND_NS, Timeout: SECOND_NS }];
+  const run = (...Services: object[]) =>
+    region.server.call("/v1/jobs", scriptJob("last", "exec sleep 600", { group: { Networks, Services } }));
+  await run({ Name: "last", PortLabel: "http", Provider: "nomad", Checks });
+  await isThere("last");
+  await run();
+  await isGone("last");
+  const allocations = await region.server.call<AllocRow[]>("/v1/job/last/allocations");
+  expect(allocations).toMatchObject([{ DesiredStatus: "run" }]);
+  expect(await region.server.call(`/v1/client/allocation/${allocations[0]?.ID}/checks`)).toBeNull();
+  await region.server.call("/v1/job/last", undefined, "DELETE");
+});
+
 test("the commands show services and remove an instance", async () => {
   await runServer("desk");
   const { ID, Port } = await isThere("desk-web");

@@ -68,7 +68,7 @@ export class Runner {
   get report(): AllocReport {
     const { allocation } = this.#kept;
     const status = allocation.clientStatus === "lost" ? this.machine.statusOfLost() : this.machine.status();
-    return { allocation, status, taskStates: this.machine.taskStates(), services: null };
+    return { allocation, status, taskStates: this.machine.taskStates(), services: [] };
   }
 
   start(): void {
