@@ -261,7 +261,7 @@ describe("an allocation", () => {
     const { usedCpuMhz, usedMemoryMib, usedDiskMib } = nodes.columns;
     const sums = () => [
       ...[usedCpuMhz, usedMemoryMib, usedDiskMib].map((column) => column.get(slot)),
-      nodes.portsAt(slot).has({ hostIp: "", value: 8080 }),
+      nodes.countBlockingPorts(slot, { hostIp: "", value: 8080 }) > 0,
     ];
     book.run();
     expect(sums()).toEqual([100, 128, 300, true]);
@@ -341,8 +341,9 @@ describe("the state machine", () => {
     const networks = { reservedHostPorts: `${"1-65535,".repeat(100_000)}22` };
     const node = sampleNode(1, { reservedResources: empty(NodeReservedResources, { networks }) });
     const book = regionBook([node], []);
-    const ports = book.store.nodes.portsAt(book.store.nodes.slotOf(node.id) as number);
-    expect([1, 22, 65_535].map((value) => ports.has({ hostIp: "", value }))).toEqual([true, true, true]);
+    const slot = book.store.nodes.slotOf(node.id) as number;
+    const isReserved = (value: number) => book.store.nodes.isPortReserved(slot, { hostIp: "", value });
+    expect([1, 22, 65_535].map(isReserved)).toEqual([true, true, true]);
   });
 });
 

@@ -1,6 +1,5 @@
 import {
   type AllocatedPortMapping,
-  isOwnNetwork,
   type NetworkResource,
   type Node,
   type Port,
@@ -12,6 +11,9 @@ import {
   hostNetworkAddresses,
   type HostPort,
   type NodeAddresses,
+  PortSet,
+  type PortUse,
+  portUseOf,
   type UsageChanges,
 } from "#core/store";
 import { hostNetworkOn } from "./networks.ts";
@@ -30,7 +32,7 @@ interface Search {
   readonly node: Node;
   readonly addresses: NodeAddresses;
   /** The ports assigned to the allocation so far. The set is undefined unless it needs several ports. */
-  readonly own: Set<string> | undefined;
+  readonly own: PortSet | undefined;
   /** The search on each address continues at this position, so that it passes the taken ports only once. */
   readonly reached: Map<string, number> | undefined;
 }
@@ -44,20 +46,22 @@ export function assignPorts(changes: UsageChanges, slot: number, group: TaskGrou
   if (!network) return noPorts;
   const wanted = portsOf(network);
   const addresses = changes.nodes.addressesAt(slot);
-  const own = wanted.length > 1 ? new Set<string>() : undefined;
+  const own = wanted.length > 1 ? new PortSet() : undefined;
   const reached = own && new Map<string, number>();
   const search = { changes, slot, node: changes.nodes.at(slot) as Node, addresses, own, reached };
   // V8 reserves 17 items for an array that grows by `push`, which would waste memory as long as the plan exists.
   // oxlint-disable-next-line no-new-array -- `Array.from` is much slower, and this runs for each placement
-  const ports = new Array<AllocatedPortMapping>(wanted.length);
+  const ports = new Array<HostPort>(wanted.length);
   for (let at = 0; at < wanted.length; at++) {
     const port = wanted[at] as Port;
-    const found = port.value > 0 ? findStatic(search, port, network) : findDynamic(search, port, seed + at);
+    const use = portUseOf(group, at);
+    const found = port.value > 0 ? findStatic(search, port, use) : findDynamic(search, port, use, seed + at);
     if (!found) return { ok: false, dimension: exhaustedBy(port) };
-    own?.add(keyOf(found));
+    own?.account(found, 1);
     ports[at] = found;
   }
-  return { ok: true, shared: describe(addresses, network, ports), ports };
+  const mappings = wanted.map((port, at) => mappingOf(port, ports[at] as HostPort));
+  return { ok: true, shared: describe(addresses, network, mappings), ports };
 }
 
 function exhaustedBy({ label, value }: Port): string {
@@ -68,39 +72,35 @@ function portsOf({ reservedPorts, dynamicPorts }: NetworkResource): readonly Por
   return reservedPorts && dynamicPorts ? [...reservedPorts, ...dynamicPorts] : (reservedPorts ?? dynamicPorts ?? []);
 }
 
-function keyOf({ hostIp, value }: HostPort): string {
-  return `${hostIp}:${value}`;
+function isFree({ changes, slot, own, addresses }: Search, port: HostPort): boolean {
+  return !changes.isPortTaken(slot, port) && !own?.countBlocking(port, addresses.mapsAllAddresses);
 }
 
-function isFree({ changes, slot, own }: Search, port: HostPort): boolean {
-  return !changes.isPortTaken(slot, port) && !own?.has(keyOf(port));
-}
-
-function mappingOf({ label, to, ignoreCollision }: Port, hostIp: string, value: number): AllocatedPortMapping {
+function mappingOf({ label, to, ignoreCollision }: Port, { hostIp, value }: HostPort): AllocatedPortMapping {
   return { label, value, to: to === -1 ? value : to, hostIp, ignoreCollision };
 }
 
 /** Finds an address on which a static port is free. The same port may be used once on each address of the node. */
-function findStatic(search: Search, port: Port, network: NetworkResource): AllocatedPortMapping | undefined {
+function findStatic(search: Search, port: Port, use: PortUse | undefined): HostPort | undefined {
   const name = hostNetworkOn(search.node, port.hostNetwork);
   const all = name === DEFAULT_HOST_NETWORK ? search.addresses.all : hostNetworkAddresses(search.node, name);
   // A port that is mapped into the group's own network may answer on all addresses of the node. It could not be mapped
   // again on a second address, so only the first address is tried.
-  const usable = isOwnNetwork(network) ? all.slice(0, 1) : all;
-  return usable.map((hostIp) => mappingOf(port, hostIp, port.value)).find((mapping) => isFree(search, mapping));
+  const usable = use === "mapped" ? all.slice(0, 1) : all;
+  return usable.map((hostIp) => ({ hostIp, value: port.value, use })).find((each) => isFree(search, each));
 }
 
-function findDynamic(search: Search, port: Port, seed: number): AllocatedPortMapping | undefined {
+function findDynamic(search: Search, port: Port, use: PortUse | undefined, seed: number): HostPort | undefined {
   const { dynamicAddress, dynamicPortMin, dynamicPortMax } = search.addresses;
   const name = hostNetworkOn(search.node, port.hostNetwork);
   const hostIp = name === DEFAULT_HOST_NETWORK ? dynamicAddress : (hostNetworkAddresses(search.node, name)[0] ?? "");
   const range = dynamicPortMax - dynamicPortMin + 1;
   const start = Math.max(seed, search.reached?.get(hostIp) ?? seed);
   for (let step = 0; step < range; step++) {
-    const mapping = mappingOf(port, hostIp, dynamicPortMin + ((start + step) % range));
-    if (!isFree(search, mapping)) continue;
+    const candidate = { hostIp, value: dynamicPortMin + ((start + step) % range), use };
+    if (!isFree(search, candidate)) continue;
     search.reached?.set(hostIp, start + step);
-    return mapping;
+    return candidate;
   }
   return undefined;
 }

@@ -185,7 +185,7 @@ export class AllocationTable {
     const usage = hasVolumes ? withVolumes(shared, job.namespace, group, this.columns.nameIndex.get(slot)) : shared;
     if (!hasPorts && !hasCores && !hasDevices) return usage;
     const placement = placementOf(this.bytes.get(this.columns.own.get(slot)));
-    const withPorts = { ...usage, ports: hostPorts(placement?.ports ?? null) };
+    const withPorts = { ...usage, ports: hostPorts(group, placement?.ports ?? null) };
     return withDevices(withCores(withPorts, placement?.taskCores ?? null), placement?.taskDevices ?? null);
   }
 

@@ -30,7 +30,8 @@ export {
 } from "./placement-batch.ts";
 export { dueLaunchMs } from "./due-launch.ts";
 export { isLaunchEnding, wouldOverlap } from "./overlap.ts";
-export { type HostPort } from "./port-set.ts";
+export { type HostPort, PortSet, type PortUse } from "./port-set.ts";
+export { reservedPortLists } from "./reserved-ports.ts";
 export type { QuotaAccount } from "./quota-account.ts";
 export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";
 export { variableSizeBytes, volumeSizeMib } from "./storage-sizes.ts";
@@ -43,7 +44,7 @@ export { rowKey, RowTable, versionKey } from "./row-table.ts";
 export type { SequencedTable } from "./sequenced-table.ts";
 export { jobShareOf } from "./timeline-table.ts";
 export { Store } from "./store.ts";
-export { groupUsage, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
+export { groupUsage, portUseOf, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
 export { type FreeShares, UsageChanges } from "./usage-changes.ts";
 export { uuidWordsAt } from "./uuid-index.ts";
 export { volumeUsers } from "./volume-users.ts";

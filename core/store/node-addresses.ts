@@ -1,4 +1,5 @@
 import { type Node, PORT_MAX } from "#core/model";
+import { ReservedPorts } from "./reserved-ports.ts";
 
 export const DEFAULT_HOST_NETWORK = "default";
 const DYNAMIC_MIN_DEFAULT = 20_000;
@@ -18,6 +19,12 @@ export interface NodeAddresses {
   readonly dynamicAddress: string;
   readonly dynamicPortMin: number;
   readonly dynamicPortMax: number;
+  readonly reserved: ReservedPorts | undefined;
+  /**
+   * Whether a mapped port may answer on all addresses. Nodes do not report `bind_wildcard_default_host_network`, so
+   * this is assumed for every node without host networks.
+   */
+  readonly mapsAllAddresses: boolean;
 }
 
 export function nodeAddressesOf(node: Node): NodeAddresses {
@@ -31,6 +38,8 @@ export function nodeAddressesOf(node: Node): NodeAddresses {
     dynamicAddress: all[0] ?? "",
     dynamicPortMin: Math.max(1, node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT),
     dynamicPortMax: Math.min(PORT_MAX, node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT),
+    reserved: ReservedPorts.of(node),
+    mapsAllAddresses: Object.keys(node.hostNetworks ?? {}).length === 0,
   };
 }
 

@@ -3,7 +3,7 @@ import { codeOf, type Node, nodeEligibilities, nodeStatuses } from "#core/model"
 import { type NodeAddresses, nodeAddressesOf } from "./node-addresses.ts";
 import { NodeColumn } from "./node-column.ts";
 import { NumberPool } from "./number-pool.ts";
-import { type HostPort, PORTS, PortSet } from "./port-set.ts";
+import { type HostPort, PortSet, reachOf } from "./port-set.ts";
 import { PrioritySums } from "./priority-sums.ts";
 import { SharedValues } from "./shared-values.ts";
 import type { Usage } from "./usage.ts";
@@ -113,13 +113,15 @@ export class NodeTable {
     return (this.#addresses[slot] ??= nodeAddressesOf(this.#rows[slot] as Node));
   }
 
-  /** Returns the ports in use on a node: those of its allocations, and those that the node reserves. */
-  portsAt(slot: number): PortSet {
-    return (this.#ports[slot] ??= new PortSet());
+  /** The node must be registered. */
+  isPortReserved(slot: number, port: HostPort): boolean {
+    const { reserved, mapsAllAddresses } = this.addressesAt(slot);
+    return reserved?.has(reachOf(port, mapsAllAddresses), port.value) ?? false;
   }
 
-  isPortTaken(slot: number, port: HostPort): boolean {
-    return this.#ports[slot]?.has(port) ?? false;
+  /** Counts the ports of live allocations that keep a new one from getting this port. The node must be registered. */
+  countBlockingPorts(slot: number, port: HostPort): number {
+    return this.#ports[slot]?.countBlocking(port, this.addressesAt(slot).mapsAllAddresses) ?? 0;
   }
 
   /** Whether an allocation on the node has reserved this processor core. */
@@ -198,11 +200,8 @@ export class NodeTable {
     if (usage.cores) this.#accountCores(slot, usage.cores, sign);
     if (usage.devices) this.#accountDevices(slot, usage.devices, priority, sign);
     if (usage.ports.length === 0) return;
-    const ports = this.portsAt(slot);
-    for (const port of usage.ports) {
-      if (sign === 1) ports.add(port);
-      else ports.delete(port);
-    }
+    const ports = (this.#ports[slot] ??= new PortSet());
+    for (const port of usage.ports) ports.account(port, sign);
   }
 
   #accountCores(slot: number, cores: readonly number[], sign: 1 | -1): void {
@@ -245,12 +244,6 @@ export class NodeTable {
     columns.cpuMhz.set(slot, (total?.cpu.cpuShares ?? 0) - (reserved?.cpu.cpuShares ?? 0));
     columns.memoryMib.set(slot, (total?.memory.memoryMb ?? 0) - (reserved?.memory.memoryMb ?? 0));
     columns.diskMib.set(slot, (total?.disk.diskMb ?? 0) - (reserved?.disk.diskMb ?? 0));
-    const ports = parsePortRanges(reserved?.networks.reservedHostPorts ?? "");
-    if (ports.length > 0 || this.#ports[slot]) this.portsAt(slot).reserve(ports);
-    const addresses = (total?.nodeNetworks ?? []).flatMap((network) => network.addresses ?? []);
-    const reserving = addresses.filter(({ reservedPorts }) => reservedPorts !== "");
-    for (const { address, reservedPorts } of reserving.slice(0, RESERVING_ADDRESSES_MAX))
-      this.portsAt(slot).reserveOn(address, parsePortRanges(reservedPorts));
   }
 
   #dropNames(slot: number): void {
@@ -259,8 +252,6 @@ export class NodeTable {
   }
 }
 
-/** The maximum number of addresses per node whose reserved ports are tracked. Each of them takes 8 KiB. */
-const RESERVING_ADDRESSES_MAX = 64;
 const DOWN = codeOf(nodeStatuses, "down");
 
 function makeColumns(): NodeColumns {
@@ -279,24 +270,4 @@ function makeColumns(): NodeColumns {
     liveAllocations: new NodeColumn(),
     allocations: new NodeColumn(),
   };
-}
-
-/**
- * Returns the ports in a list such as `22,80,8000-8010`, each of them once. Parts that are not ports are ignored.
- * Anybody who reaches the RPC port can send such a list, so overlapping ranges are merged instead of being expanded one
- * by one.
- */
-export function parsePortRanges(text: string): number[] {
-  if (text === "") return [];
-  /** The end of the longest range that begins at each port. */
-  const ends = new Map<number, number>();
-  for (const part of text.split(",")) {
-    const [low = 0, high = low] = part.trim().split("-").map(Number);
-    if (!Number.isInteger(low) || !Number.isInteger(high) || low <= 0 || high >= PORTS || low > high) continue;
-    ends.set(low, Math.max(high, ends.get(low) ?? 0));
-  }
-  const ports: number[] = [];
-  for (const [low, high] of [...ends].sort(([one], [other]) => one - other))
-    for (let port = Math.max(low, (ports.at(-1) ?? 0) + 1); port <= high; port++) ports.push(port);
-  return ports;
 }

@@ -1,6 +1,6 @@
 import { rivalUses, type VolumeUse } from "#core/model";
 import type { NodeTable } from "./node-table.ts";
-import { type HostPort, PORTS } from "./port-set.ts";
+import { blocksPort, type HostPort, PORTS } from "./port-set.ts";
 import type { QuotaAccount } from "./quota-account.ts";
 import type { Charge } from "./quota-meters.ts";
 import type { Usage } from "./usage.ts";
@@ -137,17 +137,28 @@ export class UsageChanges {
     return before + (this.#volumeUses?.get(slot, use) ?? 0);
   }
 
+  /** Whether a new allocation cannot get the port. The node must be registered. */
   isPortTaken(slot: number, port: HostPort): boolean {
-    if (this.isPortClaimed(slot, port)) return true;
-    if (!this.nodes.isPortTaken(slot, port)) return false;
-    // A port that the changes free stays taken if the node reserves it. The node may have added that reservation while
-    // the allocation was already using the port.
-    return !this.#frees((claims) => claims.hasPort(slot, port)) || this.nodes.portsAt(slot).isReserved(port);
+    if (this.nodes.isPortReserved(slot, port) || this.#countBlocking("taken", slot, port) > 0) return true;
+    const held = this.nodes.countBlockingPorts(slot, port);
+    return held > 0 && held > this.#countBlocking("freed", slot, port);
   }
 
-  /** Whether a placement that is not written yet has claimed the port. */
-  isPortClaimed(slot: number, port: HostPort): boolean {
-    return this.#taken.hasPort(slot, port) || (this.#beneath?.isPortClaimed(slot, port) ?? false);
+  #countBlocking(among: "taken" | "freed", slot: number, wanted: HostPort): number {
+    let count = this.#beneath ? this.#beneath.#countBlocking(among, slot, wanted) : 0;
+    const ports = (among === "taken" ? this.#taken : this.#freed).portsAt(slot, wanted.value);
+    if (ports) for (const held of ports) if (this.#blocks(slot, held, wanted)) count++;
+    return count;
+  }
+
+  /** Whether a placement that is not written yet needs an existing allocation to give up this port. */
+  isPortClaimed(slot: number, held: HostPort): boolean {
+    if (this.#taken.portsAt(slot, held.value)?.some((wanted) => this.#blocks(slot, held, wanted))) return true;
+    return this.#beneath?.isPortClaimed(slot, held) ?? false;
+  }
+
+  #blocks(slot: number, held: HostPort, wanted: HostPort): boolean {
+    return blocksPort(held, wanted, this.nodes.at(slot) !== undefined && this.nodes.addressesAt(slot).mapsAllAddresses);
   }
 
   isCoreTaken(slot: number, core: number): boolean {
@@ -207,36 +218,33 @@ function sumOf(one: Readonly<NodeChange>, other: Readonly<NodeChange>): Readonly
 
 /** A set of ports, processor cores and device instances, across all nodes. */
 class Claims {
-  /**
-   * The addresses on which each port is claimed. The keys are numbers, because building strings would take most of the
-   * time.
-   */
-  #addresses: Map<number, readonly string[]> | undefined;
+  /** The claims on each port. The keys are numbers, because building strings would take most of the time. */
+  #ports: Map<number, HostPort[]> | undefined;
   #units: Set<string> | undefined;
 
   add(slot: number, { ports, cores, devices }: Usage): void {
-    for (const { hostIp, value } of ports) {
-      this.#addresses ??= new Map();
-      const known = this.#addresses.get(portKey(slot, value));
-      this.#addresses.set(portKey(slot, value), known ? [...known, hostIp] : [hostIp]);
+    for (const port of ports) {
+      const known = this.portsAt(slot, port.value);
+      if (known) known.push(port);
+      else (this.#ports ??= new Map()).set(portKey(slot, port.value), [port]);
     }
     if (cores) for (const core of cores) (this.#units ??= new Set()).add(unitKey(slot, core));
     if (devices) for (const instance of devices) (this.#units ??= new Set()).add(unitKey(slot, instance));
   }
 
   delete(slot: number, { ports, cores, devices }: Usage): void {
-    for (const { hostIp, value } of ports) {
-      const key = portKey(slot, value);
-      const left = this.#addresses?.get(key)?.filter((address) => address !== hostIp) ?? [];
-      if (left.length === 0) this.#addresses?.delete(key);
-      else this.#addresses?.set(key, left);
+    for (const { hostIp, value, use } of ports) {
+      const known = this.portsAt(slot, value) ?? [];
+      const at = known.findIndex((each) => each.hostIp === hostIp && each.use === use);
+      if (at >= 0) known.splice(at, 1);
+      if (known.length === 0) this.#ports?.delete(portKey(slot, value));
     }
     if (cores) for (const core of cores) this.#units?.delete(unitKey(slot, core));
     if (devices) for (const instance of devices) this.#units?.delete(unitKey(slot, instance));
   }
 
-  hasPort(slot: number, { hostIp, value }: HostPort): boolean {
-    return this.#addresses?.get(portKey(slot, value))?.includes(hostIp) ?? false;
+  portsAt(slot: number, value: number): HostPort[] | undefined {
+    return this.#ports?.get(portKey(slot, value));
   }
 
   hasUnit(slot: number, unit: Unit): boolean {

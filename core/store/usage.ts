@@ -1,6 +1,7 @@
 import {
   type AllocatedPortMapping,
   csiUse,
+  isOwnNetwork,
   type Resources,
   type Task,
   type TaskCores,
@@ -10,7 +11,7 @@ import {
   volumeUse,
   type VolumeUse,
 } from "#core/model";
-import type { HostPort } from "./port-set.ts";
+import type { HostPort, PortUse } from "./port-set.ts";
 
 /** The resources that an allocation takes from its node. */
 export interface Usage {
@@ -71,7 +72,26 @@ export function withVolumes(usage: Usage, namespace: string, group: TaskGroup, n
   return volumes.length === 0 ? usage : { ...usage, volumes };
 }
 
-/** Returns the ports that an allocation uses on its node. */
-export function hostPorts(ports: readonly AllocatedPortMapping[] | null): HostPort[] {
-  return (ports ?? []).filter(({ value }) => value > 0).map(({ hostIp, value }) => ({ hostIp, value }));
+/** Returns the ports that an allocation of the group uses on its node. */
+export function hostPorts(group: TaskGroup, ports: readonly AllocatedPortMapping[] | null): HostPort[] {
+  return (ports ?? [])
+    .map(({ hostIp, value }, at) => ({ hostIp, value, use: portUseOf(group, at) }))
+    .filter(({ value }) => value > 0);
+}
+
+/** Says how a group uses the port at a position among those of its allocations, where static ports come first. */
+export function portUseOf({ networks, tasks }: TaskGroup, at: number): PortUse | undefined {
+  const network = networks?.[0];
+  if (network && isOwnNetwork(network)) return "mapped";
+  const port = network?.reservedPorts?.[at];
+  if (!port?.value || tasks?.some(publishesPorts)) return undefined;
+  return port.ignoreCollision ? "sharing" : "static";
+}
+
+/**
+ * Whether a driver forwards ports to the task's container. Such a port gets all the traffic, so it cannot be shared.
+ * The labels may contain variables, so this may concern any port of the group.
+ */
+function publishesPorts({ config }: Task): boolean {
+  return (config?.["ports"] ?? config?.["port_map"]) !== undefined && config?.["network_mode"] !== "host";
 }

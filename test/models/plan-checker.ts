@@ -83,14 +83,23 @@ function nodeFaults(after: Aftermath, slot: number): string[] {
   const usages = after.usagesOn(slot);
   const faults = shortages(node, usages).map((resource) => `${node.name} has too little ${resource}`);
   if (!isOpen(node)) faults.push(`${node.name} is not eligible`);
-  const ports = usages.flatMap((usage) => usage.ports.map(({ hostIp, value }) => `${hostIp}:${value}`));
-  if (hasDoubles(ports)) faults.push(`a port of ${node.name} is used twice`);
+  if (hasPortTwice(usages)) faults.push(`a port of ${node.name} is used twice`);
   const cores = usages.flatMap((usage) => usage.cores ?? []);
   if (hasDoubles(cores)) faults.push(`a core of ${node.name} is used twice`);
   if (cores.some((core) => !node.nodeResources?.cpu.reservableCpuCores?.includes(core)))
     faults.push(`${node.name} lacks a core that is used`);
   if (hasDoubles(usages.flatMap((usage) => usage.devices ?? []))) faults.push(`a device of ${node.name} is used twice`);
   return faults;
+}
+
+/** A port with `ignore_collision` may occur any number of times, but only beside a static port of the host's network. */
+function hasPortTwice(usages: readonly Usage[]): boolean {
+  const ports = usages.flatMap((usage) =>
+    usage.ports.map(({ hostIp, value, use }) => ({ key: `${hostIp}:${value}`, use })),
+  );
+  const shared = new Set(ports.filter(({ use }) => use === "sharing").map(({ key }) => key));
+  const others = ports.filter(({ use }) => use !== "sharing");
+  return hasDoubles(others.map(({ key }) => key)) || others.some(({ key, use }) => use !== "static" && shared.has(key));
 }
 
 function isOpen({ status, schedulingEligibility }: Node): boolean {

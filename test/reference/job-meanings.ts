@@ -200,7 +200,8 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     static: ["The number of the port on the node.", "a free port"],
     to: "The port inside the group's network or container to which it is mapped.",
     host_network: ["The host network whose address gets the port.", '`"default"`'],
-    ignore_collision: "Allows the placement although another allocation has the same static port.",
+    ignore_collision:
+      "Allows the placement although another allocation has the same static port. It needs the mode `host`, and has no effect on ports that are mapped or that the node reserves.",
   },
   dns: {
     "": "Replaces the node's resolver settings for the tasks.",
