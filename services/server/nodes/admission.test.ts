@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { NetworkResource, NodeNetworkAddress, NodeNetworkResource, NodeResources } from "#core/model";
+import {
+  NetworkResource,
+  NodeNetworkAddress,
+  NodeNetworkResource,
+  NodeReservedResources,
+  NodeResources,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { nodeWithDevices, sampleGpus, sampleNode } from "#test/models";
 import { admitNode } from "./admission.ts";
@@ -42,4 +48,12 @@ test.each<[string, Partial<NodeResources>, string]>([
 ])("a node with %s is refused, because placements would contain this value", (_, known, field) => {
   const admitted = admitNode(sampleNode(1, { nodeResources: empty(NodeResources, known) }));
   expect(admitted).toMatchObject({ failure: { field: `NodeResources.${field}` } });
+});
+
+test("the lists of reserved ports have a limit", () => {
+  const isAdmitted = (count: number) => {
+    const reservedResources = empty(NodeReservedResources, { networks: { reservedHostPorts: "8080,".repeat(count) } });
+    return admitNode(sampleNode(1, { reservedResources })).ok;
+  };
+  expect([10_000, 20_000].map(isAdmitted)).toEqual([true, false]);
 });

@@ -1,5 +1,6 @@
 import { err, isUuid, ok, type Result } from "#core/base";
 import { type Node, nodeDeviceLimits, nodeEligibilities, type NodeResources } from "#core/model";
+import { reservedPortLists } from "#core/store";
 
 /**
  * The maximum length of a node's name, datacenter, class and pool. These become part of evaluations. With a longer one,
@@ -9,6 +10,8 @@ const NAME_LENGTH_MAX = 512;
 /** The maximum length of an address, or of the name of a network interface. */
 const ADDRESS_LENGTH_MAX = 64;
 const ADDRESSES_MAX = 4096;
+/** The maximum total length of a node's lists of reserved ports, which the scheduler parses after each change of it. */
+const RESERVED_PORTS_LENGTH_MAX = 65_536;
 const CORES_MAX = 16_384;
 const CPU_MAX_MHZ = 2 ** 32;
 const names = [
@@ -27,6 +30,11 @@ export function admitNode(node: Node): Result<void> {
     if (node[name].length > NAME_LENGTH_MAX) return refuse(field, `it must have at most ${NAME_LENGTH_MAX} characters`);
   if (!nodeEligibilities.includes(node.schedulingEligibility))
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
+  if ([...reservedPortLists(node).values()].reduce((sum, { length }) => sum + length, 0) > RESERVED_PORTS_LENGTH_MAX)
+    return refuse(
+      "ReservedResources.Networks",
+      `the reserved_ports of all addresses must have at most ${RESERVED_PORTS_LENGTH_MAX} characters together; use ranges such as 8000-8999`,
+    );
   return node.nodeResources ? admitResources(node.nodeResources) : ok(undefined);
 }
 
