@@ -131,7 +131,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     meta: client.meta ?? {},
     stateDirectory: directory.clientState,
     allocDirectory: directory.allocations,
-    network: networkConfig(client),
+    network: networkConfig(options),
     fingerprint: {
       networkInterface: client.network_interface ?? "",
       loopbackOnly: isDev,

@@ -1,10 +1,13 @@
 import type { AgentSettings } from "#core/config";
 import type { ClientHostNetworkConfig } from "#core/model";
 import { defaultNetwork, type NetworkConfig } from "#client/network";
+import type { AgentOptions } from "./options.ts";
+import { protectedPortsOf } from "./protected-ports.ts";
 
 type ClientSettings = NonNullable<AgentSettings["client"]>;
 
-export function networkConfig(client: ClientSettings): NetworkConfig {
+export function networkConfig(options: AgentOptions): NetworkConfig {
+  const client = options.settings.client ?? {};
   return {
     cniPath: client.cni_path ?? defaultNetwork.cniPath,
     cniConfigDirectory: client.cni_config_dir ?? defaultNetwork.cniConfigDirectory,
@@ -16,6 +19,7 @@ export function networkConfig(client: ClientSettings): NetworkConfig {
     // If host networks are configured, ports are not mapped on all addresses, because another allocation may have the
     // same port on another address.
     mapsAllAddresses: hostNetworksOf(client).length === 0 && client.bind_wildcard_default_host_network !== false,
+    protectedPorts: protectedPortsOf(options),
   };
 }
 

@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { err, ok, type Result } from "#core/base";
 import type { AllocNetworkStatus, DNSConfig } from "#core/model";
+import type { NodePort } from "#client/driver/contract";
 import { findProgram, type JsonObject, objectsIn, parseObject, runLocked } from "./programs.ts";
 
 const INTERFACE = "eth0";
@@ -61,8 +62,23 @@ export async function callPlugin(request: CniRequest, call: Call): Promise<Resul
 }
 
 function configOf({ network: { cniVersion, name }, portMappings }: CniRequest, { plugin, previous }: Call): JsonObject {
-  const mapsPorts = objectsIn([plugin["capabilities"]])[0]?.["portMappings"] === true;
-  return { ...plugin, cniVersion, name, prevResult: previous, ...(mapsPorts && { runtimeConfig: { portMappings } }) };
+  return {
+    ...plugin,
+    cniVersion,
+    name,
+    prevResult: previous,
+    ...(mapsPorts(plugin) && { runtimeConfig: { portMappings } }),
+  };
+}
+
+function mapsPorts(plugin: Plugin): boolean {
+  return objectsIn([plugin["capabilities"]])[0]?.["portMappings"] === true;
+}
+
+/** Returns the ports of the node that the plugins forward to the allocation. */
+export function mappedPorts({ network, portMappings }: CniRequest): NodePort[] {
+  if (!network.plugins.some(mapsPorts)) return [];
+  return portMappings.map(({ hostIP, hostPort }) => ({ address: hostIP, port: hostPort }));
 }
 
 /** Finds the addresses of the allocation in the result of the last plugin, which also lists interfaces of the node. */

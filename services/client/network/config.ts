@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { formatCidr, parseCidr } from "#core/values";
+import type { ProtectedPort } from "#client/driver/contract";
 
 /** The settings of the client block that concern the networks of groups. */
 export interface NetworkConfig {
@@ -15,6 +16,7 @@ export interface NetworkConfig {
   readonly hasHairpin: boolean;
   /** Whether a mapped port answers on every address of the node. */
   readonly mapsAllAddresses: boolean;
+  readonly protectedPorts: readonly ProtectedPort[];
 }
 
 export const defaultNetwork: NetworkConfig = {
@@ -27,6 +29,7 @@ export const defaultNetwork: NetworkConfig = {
   bridgeSubnetIpv6: "",
   hasHairpin: false,
   mapsAllAddresses: true,
+  protectedPorts: [],
 };
 
 /** Checks the settings, and normalizes the subnets to the form that the plugins accept. */

@@ -4,14 +4,15 @@ import { join, resolve } from "node:path";
 import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Redirection } from "#core/connect";
 import type { AllocNetworkStatus, Node } from "#core/model";
-import type { Driver, TaskPort } from "#client/driver/contract";
+import { type Driver, refuseProtectedPorts, type TaskPort } from "#client/driver/contract";
 import { Queues } from "#client/waiting";
 import { Attachment, type NetworkPlan } from "./attachment.ts";
 import { bridgeRules } from "./bridge.ts";
 import { namesIn, readCatalog } from "./catalog.ts";
-import { addressArgIn, type PortMapping } from "./cni.ts";
+import { addressArgIn, mappedPorts, type PortMapping } from "./cni.ts";
 import { checkedConfig, type NetworkConfig } from "./config.ts";
 import { NetworkFingerprint, withModes } from "./fingerprint.ts";
+import { refuseListenedPorts } from "./listeners.ts";
 import { isLoopback } from "./name-files.ts";
 import { redirect } from "./redirect.ts";
 
@@ -116,6 +117,10 @@ export class Networks {
       if (found?.isIntact) return ok(found.status);
       const removed = found ? await this.#remove(plan.allocId, found) : ok(undefined);
       if (!removed.ok) return removed;
+      const ports = mappedPorts(plan);
+      const refused =
+        refuseProtectedPorts(ports, this.#options.config.protectedPorts) ?? (await refuseListenedPorts(ports));
+      if (refused) return refused;
       const attachment = Attachment.of(plan);
       this.#known.set(plan.allocId, undefined);
       const created = await attachment.create(this.#options.drivers, signal);

@@ -26,7 +26,14 @@ export interface NodeDrivers {
 /** Creates all drivers. A driver that is switched off exists too, because tasks of an earlier agent may still use it. */
 export async function createDrivers(config: ClientConfig, shared: Shared): Promise<Result<NodeDrivers>> {
   const { name: nodeName, hostEnv, ownUid } = config;
-  const context = { ...shared, nodeName, hostEnv, ownUid, isolation: isolationOf(config) };
+  const context = {
+    ...shared,
+    nodeName,
+    hostEnv,
+    ownUid,
+    isolation: isolationOf(config),
+    protectedPorts: config.network.protectedPorts,
+  };
   const drivers = new Map<string, Driver>();
   for (const plugin of plugins) {
     const driver = plugin.create(ownMember(config.plugins, plugin.name) ?? {}, {

@@ -96,6 +96,7 @@ export class DriverRig implements Disposable {
       hostEnv: {},
       isolation: { chrootEnv: {}, cgroupParent: "drover.slice", clientOptions: {}, isOptional: false },
       ownUid: 0,
+      protectedPorts: [{ address: "", port: 4646, owner: "the agent" }],
       closed: this.#closed.signal,
     };
     return orThrow({ docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context));

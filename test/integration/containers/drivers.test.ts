@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -30,6 +32,18 @@ withBoth("%s keeps the output and the exit code, and removes the container", asy
     stdout: "/dev/pts/0\r\nend",
     stderr: "",
   });
+});
+
+withBoth("%s publishes neither a protected port nor that of a listener", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const publish = async (hostPort: number) => {
+    const ports = [{ label: "http", hostIp: "127.0.0.1", hostPort, to: 80 }];
+    return JSON.stringify(await rig.task("true", { network_mode: "", ports: ["http"] }, { ports }).attempt());
+  };
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  expect(await publish((server.address() as AddressInfo).port)).toContain("address already in use");
+  expect(await publish(4646)).toContain("it belongs to the agent");
 });
 
 withBoth("%s knows that a container has exited before the daemon has said so", async (kind) => {

@@ -29,3 +29,10 @@ export {
   startFailed,
   undetected,
 } from "./plugin.ts";
+export {
+  type NodePort,
+  portsOverlap,
+  type ProtectedPort,
+  refuseProtectedPorts,
+  unmappableText,
+} from "./protected-ports.ts";

@@ -2,6 +2,7 @@ import { type Clock, err, type Logger, ok, type Result, type Timers } from "#cor
 import { type DeclaredSettings, ignoredSettings, readSettings, type SettingValues } from "#core/drivers";
 import type { SupervisorLink } from "#client/supervisor";
 import type { Driver, DriverFingerprint, StartResult } from "./driver.ts";
+import type { ProtectedPort } from "./protected-ports.ts";
 
 /** The settings of the node that concern the isolation of tasks. */
 interface IsolationSettings {
@@ -23,6 +24,7 @@ export interface DriverContext {
   readonly hostEnv: Readonly<Record<string, string | undefined>>;
   readonly ownUid: number;
   readonly isolation: IsolationSettings;
+  readonly protectedPorts?: readonly ProtectedPort[];
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;

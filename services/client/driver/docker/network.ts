@@ -1,6 +1,6 @@
 import type Docker from "dockerode";
 import { err, ok, ownMember, type Result } from "#core/base";
-import type { TaskPort } from "#client/driver/contract";
+import { refuseProtectedPorts, type TaskPort } from "#client/driver/contract";
 import type { Launch } from "./setup.ts";
 
 export function pauseName(allocId: string): string {
@@ -11,8 +11,13 @@ function joinsGroup({ request, config }: Launch): boolean {
   return request.network !== undefined && config.network_mode === "";
 }
 
+function canPublish(launch: Launch): boolean {
+  return !joinsGroup(launch) && !/^(?:host$|none$|container:|ns:)/.test(launch.config.network_mode);
+}
+
 /** Returns the ports that the task names in `ports` or in the deprecated `port_map`. */
-export function publishedPorts({ request, config }: Launch): Result<TaskPort[]> {
+export function publishedPorts(launch: Launch): Result<TaskPort[]> {
+  const { request, config, context } = launch;
   const ports: TaskPort[] = [];
   for (const label of new Set([...config.ports, ...Object.keys(config.port_map)])) {
     const port = request.ports.find((each) => each.label === label);
@@ -22,7 +27,9 @@ export function publishedPorts({ request, config }: Launch): Result<TaskPort[]> 
       return err("invalid", `port_map.${label} must be a port number`);
     ports.push({ ...port, to });
   }
-  return ok(ports);
+  // Both daemons bind a port before they publish it, so they already refuse one on which a program listens.
+  const mapped = canPublish(launch) ? ports.map(({ hostIp, hostPort }) => ({ address: hostIp, port: hostPort })) : [];
+  return refuseProtectedPorts(mapped, context.protectedPorts) ?? ok(ports);
 }
 
 /**
@@ -35,7 +42,7 @@ export function networkOf(launch: Launch, ports: readonly TaskPort[]): Docker.Co
     return name === "docker"
       ? { HostConfig: { NetworkMode: `container:${pauseName(request.allocId)}` } }
       : { Hostname: request.network?.hostname, HostConfig: { NetworkMode: `ns:${request.network?.namespacePath}` } };
-  const bindings = bindingsOf(/^(?:host$|none$|container:|ns:)/.test(config.network_mode) ? [] : ports);
+  const bindings = bindingsOf(canPublish(launch) ? ports : []);
   const endpoint = {
     Aliases: [...config.network_aliases],
     IPAMConfig: { IPv4Address: config.ipv4_address, IPv6Address: config.ipv6_address },
