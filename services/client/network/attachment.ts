@@ -2,9 +2,9 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result } from "#core/base";
 import type { AllocNetworkStatus } from "#core/model";
-import type { Driver, NetworkOwner } from "#client/driver/contract";
+import type { Driver, NetworkOwner, NodePort } from "#client/driver/contract";
 import { readChecked, writeChecked } from "#client/state";
-import { type CniRequest, callPlugin, type Plugin, statusOf } from "./cni.ts";
+import { type CniRequest, callPlugin, mappedPorts, type Plugin, statusOf } from "./cni.ts";
 import { ensureRule, type Rule, removeMasquerade } from "./firewall.ts";
 import { adoptNamespace, createNamespace, hasNamespace, namespacePath, removeNamespace } from "./namespace.ts";
 import type { JsonObject } from "./programs.ts";
@@ -66,6 +66,10 @@ export class Attachment {
   get isIntact(): boolean {
     const { plan, origin, isComplete } = this.#progress;
     return isComplete === true && hasNamespace(plan.allocId, origin);
+  }
+
+  get mappedPorts(): NodePort[] {
+    return mappedPorts(this.#progress.plan);
   }
 
   get status(): AllocNetworkStatus {

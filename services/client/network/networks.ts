@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Redirection } from "#core/connect";
 import type { AllocNetworkStatus, Node } from "#core/model";
-import { type Driver, refuseProtectedPorts, type TaskPort } from "#client/driver/contract";
+import { type Driver, type NodePort, portsOverlap, refuseProtectedPorts, type TaskPort } from "#client/driver/contract";
 import { Queues } from "#client/waiting";
 import { Attachment, type NetworkPlan } from "./attachment.ts";
 import { bridgeRules } from "./bridge.ts";
@@ -53,6 +53,8 @@ export class Networks {
   readonly #work = new Queues();
   /** The allocations that have a record. Those whose network is incomplete have no status. */
   readonly #known = new Map<string, AllocNetworkStatus | undefined>();
+  /** The ports that may still be forwarded to each of these allocations. */
+  readonly #mapped = new Map<string, readonly NodePort[]>();
   #attributes: Readonly<Record<string, string>> = {};
   #warnings: readonly string[] = [];
   #timer: TimerHandle | undefined;
@@ -64,7 +66,9 @@ export class Networks {
     this.#prefix = `${createHash("sha256").update(resolve(options.stateDirectory)).digest("hex").slice(0, 12)}-`;
     for (const name of namesIn(RECORDS).filter((each) => each.startsWith(this.#prefix))) {
       const found = Attachment.find(join(RECORDS, name));
-      this.#known.set(name.slice(this.#prefix.length), found?.isIntact ? found.status : undefined);
+      const allocId = name.slice(this.#prefix.length);
+      if (found) this.#mapped.set(allocId, found.mappedPorts);
+      this.#known.set(allocId, found?.isIntact ? found.status : undefined);
     }
   }
 
@@ -82,6 +86,19 @@ export class Networks {
 
   statusOf(allocId: string): AllocNetworkStatus | undefined {
     return this.#known.get(allocId);
+  }
+
+  /** Finds another allocation to which the node forwards one of these ports. */
+  rivalOf(
+    allocId: string,
+    ports: readonly TaskPort[],
+  ): { readonly allocId: string; readonly port: number } | undefined {
+    const wanted = ports.map(({ hostIp, hostPort }) => ({ address: hostIp, port: hostPort }));
+    for (const [other, mapped] of this.#mapped) {
+      const found = other !== allocId && wanted.find((port) => mapped.some((each) => portsOverlap(port, each)));
+      if (found) return { allocId: other, port: found.port };
+    }
+    return undefined;
   }
 
   plan({ mode, ports, ...request }: NetworkRequest): Result<NetworkPlan> {
@@ -123,6 +140,7 @@ export class Networks {
       if (refused) return refused;
       const attachment = Attachment.of(plan);
       this.#known.set(plan.allocId, undefined);
+      this.#mapped.set(plan.allocId, ports);
       const created = await attachment.create(this.#options.drivers, signal);
       if (!created.ok) return created;
       this.#known.set(plan.allocId, attachment.status);
@@ -178,7 +196,9 @@ export class Networks {
     // If a folder has no record, the agent was killed right after creating it, so there is nothing else to remove.
     if (attachment === undefined) rmSync(this.#folderOf(allocId), { recursive: true, force: true });
     const removed = (await attachment?.remove(this.#options.drivers, this.#options.logger)) ?? ok(undefined);
-    if (removed.ok) this.#known.delete(allocId);
+    if (!removed.ok) return removed;
+    this.#known.delete(allocId);
+    this.#mapped.delete(allocId);
     return removed;
   }
 

@@ -13,7 +13,7 @@ import { templates } from "./templates.ts";
 import { vault } from "./vault.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 import { diskMigration } from "./migration.ts";
-import { groupNetwork, hostDns } from "./network.ts";
+import { groupNetwork, hostDns, releasedPorts } from "./network.ts";
 
 /**
  * The steps before the start of a task, in their order. The hooks of the allocation come first, and its tasks share their
@@ -28,6 +28,7 @@ export const hookList: HookList = {
     allocFolders,
     holdVolumes,
     csiVolumes,
+    releasedPorts,
     groupNetwork,
     hostDns,
     transparentProxy,

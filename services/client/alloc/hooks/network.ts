@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import { ok, type Result } from "#core/base";
+import { ok, type Result, shortId } from "#core/base";
 import { type AllocNetworkStatus, type DNSConfig, isOwnNetwork, NetworkResource, Task } from "#core/model";
+import { events } from "#core/runner";
 import { empty } from "#core/schema";
 import { writeInside } from "#client/confined";
 import {
@@ -14,9 +15,45 @@ import {
   resolvText,
 } from "#client/network";
 import { interpolateDeep, taskPorts } from "#client/task";
-import type { GroupInJob } from "../contract.ts";
+import { sleep } from "#client/waiting";
+import type { AllocEnvironment, GroupInJob } from "../contract.ts";
 import { scopeOf } from "../launch.ts";
 import type { Additions, AllocContext, AllocHook, HookMemory } from "./contract.ts";
+
+const PORT_CHECK_INTERVAL_MS = 250;
+const PORT_WAIT_MAX_MS = 60_000;
+
+/**
+ * Waits until no port of the allocation is mapped to another one. The servers give a port away as soon as its holder is
+ * told to stop, but the mapping takes all traffic until the last task has ended, which a poststop task can put off.
+ */
+export const releasedPorts: AllocHook = {
+  name: "released-ports",
+  repeats: "every-start",
+  isNeeded: (of, environment) => portObstacleOf(of, environment) !== undefined,
+  async run(context) {
+    const { environment, signal } = context;
+    for (let waitedMs = 0; ; waitedMs += PORT_CHECK_INTERVAL_MS) {
+      const obstacle = portObstacleOf(context, environment);
+      if (obstacle === undefined) return ok({});
+      if (signal.aborted || waitedMs >= PORT_WAIT_MAX_MS)
+        return {
+          ok: false,
+          failure: { message: `${obstacle}; end its tasks, or choose another port`, recoverable: true },
+        };
+      if (waitedMs === 0) context.emit(events.setup(`Waiting, because ${obstacle}`));
+      await sleep(environment.timers, PORT_CHECK_INTERVAL_MS, signal);
+    }
+  },
+};
+
+function portObstacleOf(of: GroupInJob, { networks }: AllocEnvironment): string | undefined {
+  const { id, desiredStatus } = of.allocation;
+  // The poststop tasks of an allocation must not wait for the successor that has been given its ports.
+  const needsPorts = isOwnNetwork(networkOf(of)) ? networks.statusOf(id) === undefined : desiredStatus === "run";
+  const rival = needsPorts ? networks.rivalOf(id, taskPorts(of.allocation, "")) : undefined;
+  return rival && `port ${rival.port} is still mapped to allocation ${shortId(rival.allocId)}`;
+}
 
 /** Creates the network namespace that the tasks of a group share. */
 export const groupNetwork: AllocHook<NetworkPlan> = {
