@@ -94,8 +94,11 @@ export class Networks {
     ports: readonly TaskPort[],
   ): { readonly allocId: string; readonly port: number } | undefined {
     const wanted = ports.map(({ hostIp, hostPort }) => ({ address: hostIp, port: hostPort }));
+    const numbers = new Set(wanted.map(({ port }) => port));
+    const isWanted = (held: NodePort): boolean =>
+      numbers.has(held.port) && wanted.some((each) => portsOverlap(held, each));
     for (const [other, mapped] of this.#mapped) {
-      const found = other !== allocId && wanted.find((port) => mapped.some((each) => portsOverlap(port, each)));
+      const found = other !== allocId && mapped.find(isWanted);
       if (found) return { allocId: other, port: found.port };
     }
     return undefined;
