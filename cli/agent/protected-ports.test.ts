@@ -13,5 +13,5 @@ test("the ports of the agent and of local daemons are protected, but not those o
   };
   const options = orThrow(resolveOptions(settings, { dev: true, servers: undefined }, "host"));
   const ports = protectedPortsOf(options).map(({ address, port }) => `${address}:${port}`);
-  expect(ports).toEqual([":4646", ":4653", ":4647", ":4648", "127.0.0.1:8501", "127.0.0.1:443", "::1:443"]);
+  expect(ports).toEqual([":4646", ":4647", ":4648", "127.0.0.1:4653", "127.0.0.1:8501", "127.0.0.1:443", "::1:443"]);
 });

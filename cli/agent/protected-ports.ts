@@ -7,10 +7,13 @@ import type { AgentOptions } from "./options.ts";
 /** Lists the ports of the agent, and those of the servers, Consul and Vault that it expects on this machine. */
 export function protectedPortsOf(options: AgentOptions): ProtectedPort[] {
   const { settings, ports, dnsPort, serverEnabled, serverAddresses } = options;
-  const own = [ports.http, dnsPort, ...(serverEnabled ? [ports.rpc, ports.serf] : [])];
+  const own = [ports.http, ...(serverEnabled ? [ports.rpc, ports.serf] : [])];
+  // Unlike the other ports of the agent, that of DNS is often needed by a job on another address.
+  const dns = { address: settings.addresses?.dns ?? options.httpAddress, owner: "the agent" };
   const consul = Object.entries({ ...(process.env["CONSUL_HTTP_ADDR"] && { default: {} }), ...settings.consul });
   return [
     ...own.flatMap((port) => (port ? { address: "", port, owner: "the agent" } : [])),
+    ...(dnsPort ? [{ ...dns, port: dnsPort }] : []),
     ...serverAddresses.flatMap((address) => localPorts("a server", address)),
     ...consul.flatMap(([name, block]) => [
       ...localPorts("Consul", consulVariables(name, block)["CONSUL_HTTP_ADDR"] ?? "127.0.0.1:8500"),
