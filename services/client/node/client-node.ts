@@ -112,6 +112,7 @@ export class ClientNode {
   #identity: NodeIdentity;
   #node: Node;
   #hasList = false;
+  #restoreIndex: number | undefined;
   #maxKillTimeoutMs: number;
 
   private constructor(options: ClientNodeOptions, parts: Parts) {
@@ -440,12 +441,14 @@ export class ClientNode {
     if (this.#presence.hasLease) void this.#contact.reached();
     else this.#contact.check();
     this.#presence.allocationsChanged();
-    if (batch.isFull) this.#listed();
+    if (batch.isFull) this.#listed(batch);
   }
 
-  #listed(): void {
-    // The servers may have gone back to an older description of this node. They write nothing if it is up to date.
-    if (this.#hasList) return this.#presence.changed();
+  #listed({ restoreIndex }: AllocationBatch): void {
+    // A snapshot may contain an older description of this node.
+    if (this.#hasList && restoreIndex !== this.#restoreIndex) this.#presence.changed();
+    this.#restoreIndex = restoreIndex;
+    if (this.#hasList) return this.#presence.reached();
     this.#hasList = true;
     this.#settle();
   }

@@ -109,7 +109,7 @@ test("a node tries again at once when the server answers another request", async
   presence.start();
   while (answers.length > 0) await time.pass(1_000);
   calls = [];
-  presence.changed();
+  presence.reached();
   await time.pass(0);
   expect(calls.at(-1)).toBe("registered");
 });

@@ -95,6 +95,14 @@ export class Presence {
     this.#soon(0);
   }
 
+  /**
+   * Call this when a server has answered another request. If the node is waiting to retry its registration, it retries
+   * at once.
+   */
+  reached(): void {
+    if (!this.#isRegistered) this.#soon(0);
+  }
+
   /** Call this when the description of the node has changed. */
   changed(): void {
     this.#wanted++;

@@ -124,7 +124,7 @@ class Client {
     this.#watch = this.#link.watchAllocations(credentials, (batch) => {
       this.#apply(batch);
       if (!batch.isFull) return;
-      if (this.#hasList) return this.#presence.changed();
+      if (this.#hasList) return this.#presence.reached();
       this.#hasList = true;
       this.#settle();
     });
