@@ -64,7 +64,7 @@ function lostWorkSlot({ allocations }: Store, id: string): number | undefined {
 
 function settled(store: Store, report: AllocationReport): AllocationReport | undefined {
   const { allocations } = store;
-  if (isInterrupted(store, report)) return { ...report, clientStatus: "lost" };
+  if (isInterrupted(store, report) || isWantedByRestore(store, report)) return { ...report, clientStatus: "lost" };
   if (hasFailedAfterCompletion(store, report)) return { ...report, clientStatus: "complete" };
   const slot = hasEnded(report.clientStatus) ? undefined : lostWorkSlot(store, report.id);
   if (slot === undefined) return report;
@@ -75,6 +75,17 @@ function settled(store: Store, report: AllocationReport): AllocationReport | und
     clientDescription: "The main tasks have completed",
   });
   return { ...report, clientStatus: "complete", details };
+}
+
+/**
+ * Whether a service or system allocation has stopped although a restored snapshot wants it to run. The report may have
+ * left its node before the restore. Only a lost allocation gets a replacement that inherits its sticky disk.
+ */
+function isWantedByRestore({ allocations, restoration }: Store, { id, clientStatus }: AllocationReport): boolean {
+  const slot = clientStatus === "complete" ? allocations.slotOf(id) : undefined;
+  if (slot === undefined || allocations.columns.createIndex.get(slot) >= restoration.index) return false;
+  if (allocations.clientAt(slot) === "complete") return false;
+  return allocations.desiredAt(slot) === "run" && !isBatchJob(allocations.jobAt(slot));
 }
 
 /**

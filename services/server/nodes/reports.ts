@@ -177,7 +177,7 @@ function triggerOf(
   const slot = store.allocations.slotOf(id);
   if (slot === undefined) return undefined;
   const holdsBackReplacement = isExclusive(store, slot) && isStopping(store, slot);
-  if (clientStatus === "complete" && (holdsBackReplacement || isWantedByRestore(store, slot))) return "alloc-stop";
+  if (clientStatus === "complete" && holdsBackReplacement) return "alloc-stop";
   if (clientStatus === "complete" && mayHaveAbsentOriginal(store, slot)) return "alloc-stop";
   if (store.allocations.clientAt(slot) !== "unknown") return undefined;
   // If the node is not ready yet, a live allocation needs no evaluation now. Its job gets one when the node becomes
@@ -191,16 +191,6 @@ function mayHaveAbsentOriginal(store: Store, slot: number): boolean {
   const { job, group } = store.allocations.versionAt(slot);
   if (job.type !== "batch" || !absenceRules(group)?.isReplaced) return false;
   return readAllocation(store, slot).alloc.previousAllocation !== "";
-}
-
-/**
- * Whether an allocation of a service or system job comes from a restored snapshot and should be running. Its node may
- * have stopped it after the snapshot was saved, and it then needs a replacement.
- */
-function isWantedByRestore({ allocations, restoration }: Store, slot: number): boolean {
-  if (allocations.columns.createIndex.get(slot) >= restoration.index) return false;
-  const { type } = allocations.jobAt(slot);
-  return allocations.desiredAt(slot) === "run" && (type === "service" || type === "system");
 }
 
 /**
