@@ -89,7 +89,7 @@ export class Allocations {
   get endedIds(): readonly string[] {
     const { disks } = this.#options.environment;
     return [...this.#ended.keys()].filter(
-      (id) => !disks.isHeld(id) && !this.#keptDisks.has(id) && this.#isRemovable(id),
+      (id) => !disks.isHeld(id) && !this.#keptDisks.isProtected(id) && this.#isRemovable(id),
     );
   }
 
@@ -195,7 +195,7 @@ export class Allocations {
     if (this.#isDetached) return;
     this.#predecessors.note(batch);
     // Stops come first, so that a new allocation knows which ones it has to wait for.
-    for (const id of this.#endedBy(batch)) this.#dropUnlisted(id);
+    for (const id of this.#endedBy(batch)) this.#dropUnlisted(id, batch);
     const rank = ({ desiredStatus }: Allocation): number => Number(desiredStatus === "run");
     for (const allocation of batch.changed.toSorted((one, other) => rank(one) - rank(other))) {
       // The next agent gets the remaining allocations from the servers.
@@ -462,11 +462,12 @@ export class Allocations {
     if (this.#unsure.size === 0) this.#options.recovered();
   }
 
-  #dropUnlisted(allocId: string): void {
+  /** A sticky allocation is kept even if it has handed its data on, because it leads to the one that has the data. */
+  #dropUnlisted(allocId: string, list: AllocationBatch): void {
     const runner = this.#runners.get(allocId);
-    if (!runner || this.#unwanted.has(allocId) || !this.#hasData(runner)) return this.#drop(allocId);
+    if (!runner || this.#unwanted.has(allocId) || !isSticky(runner.allocation)) return this.#drop(allocId);
     if (!runner.isDone) stopUnlisted(runner, this.#options.store, this.#logger);
-    this.#keptDisks.keep(runner.allocation);
+    this.#keptDisks.keep(runner.allocation, list);
   }
 
   /**

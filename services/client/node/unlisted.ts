@@ -1,7 +1,8 @@
-import { join } from "node:path";
 import type { Logger, TimerHandle } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocEnvironment, AllocRunner, AllocStore } from "#client/alloc";
+import type { AllocationBatch } from "#client/link";
+import { allocPlaces, hasData } from "#client/task";
 
 const KEEP_MS = 24 * 3_600_000;
 const HINT =
@@ -26,37 +27,40 @@ export function stopUnlisted(runner: AllocRunner, store: AllocStore, logger: Log
 export class KeptDisks {
   readonly #environment: AllocEnvironment;
   readonly #expired: (allocId: string) => void;
-  readonly #timers = new Map<string, TimerHandle>();
+  readonly #kept = new Map<string, { readonly timer: TimerHandle; readonly isProtected: boolean }>();
 
   constructor(environment: AllocEnvironment, expired: (allocId: string) => void) {
     this.#environment = environment;
     this.#expired = expired;
   }
 
-  has(allocId: string): boolean {
-    return this.#timers.has(allocId);
+  /** Whether the garbage collector must spare a disk, because the servers are known to have gone back in time. */
+  isProtected(allocId: string): boolean {
+    return this.#kept.get(allocId)?.isProtected ?? false;
   }
 
-  keep({ id: allocId, name }: Allocation): void {
-    if (this.has(allocId)) return;
+  keep({ id: allocId, name, createIndex }: Allocation, { index, restoreIndex = 0 }: AllocationBatch): void {
+    if (this.#kept.has(allocId)) return;
     const { allocDirectory, logger, timers } = this.#environment;
-    logger.log("warn", `the sticky disk of ${name} is kept for a day in ${join(allocDirectory, allocId)}`, {
-      allocId,
-      hint: "the servers no longer list this allocation; copy its data if you need it and no replacement takes it over",
-    });
-    const expire = (): void => {
+    const timer = timers.after(KEEP_MS, () => {
       this.release(allocId);
       this.#expired(allocId);
-    };
-    this.#timers.set(allocId, timers.after(KEEP_MS, expire));
+    });
+    this.#kept.set(allocId, { timer, isProtected: createIndex < restoreIndex || createIndex > index });
+    const places = allocPlaces(allocDirectory, allocId);
+    if (!hasData(places)) return;
+    logger.log("warn", `the sticky disk of ${name} is kept for up to a day in ${places.root}`, {
+      allocId,
+      hint: "the servers no longer list this allocation; if no replacement takes its data over, you may copy or delete that data",
+    });
   }
 
   release(allocId: string): void {
-    this.#timers.get(allocId)?.cancel();
-    this.#timers.delete(allocId);
+    this.#kept.get(allocId)?.timer.cancel();
+    this.#kept.delete(allocId);
   }
 
   close(): void {
-    for (const allocId of this.#timers.keys()) this.release(allocId);
+    for (const allocId of this.#kept.keys()) this.release(allocId);
   }
 }

@@ -104,19 +104,24 @@ test("an instance that must not run twice waits for its newer allocation", async
   expect((await linesOf("writer", 5)).slice(3)).toEqual(["new down", "old up"]);
 });
 
-test.each(["kept", "collected"])("a sticky disk survives if the snapshot's allocation was %s", async (job) => {
-  const script = (row: string): string =>
-    `echo ${row} >>../alloc/data/rows; xargs <../alloc/data/rows >>${pathOf(job)}; ${FOREVER}`;
-  await run(job, script("old"), { group: { ...QUICK, ...STICKY } });
-  await linesOf(job, 1);
-  const archive = await save();
-  await run(job, script("new"), { group: { ...QUICK, ...STICKY } });
-  await linesOf(job, 2);
-  const { ID } = await allocationWith(job, "complete");
+test.each([
+  ["right after an update", "at-once", 1],
+  ["after two updates", "twice", 2],
+  ["after the node has removed the old allocation", "collected", 1],
+])("a sticky disk survives a restore %s", async (_, job, updates) => {
+  const rows = Array.from({ length: updates + 1 }, (__, version) => version);
+  const runVersion = async (version: number): Promise<void> => {
+    const script = `echo ${version} >>../alloc/data/rows; xargs <../alloc/data/rows >>${pathOf(job)}; ${FOREVER}`;
+    await run(job, script, { group: { ...QUICK, ...STICKY } });
+    await linesOf(job, version + 1);
+  };
+  await runVersion(0);
+  const [archive, [first]] = [await save(), await allocationsOf(job)];
+  for (const version of rows.slice(1)) await runVersion(version);
   if (job === "collected")
-    await until("the removal", async () => (await fetch(`${server.address}/v1/client/allocation/${ID}/gc`)).ok);
+    await until("the removal", async () => (await fetch(`${server.address}/v1/client/allocation/${first?.ID}/gc`)).ok);
   await restore(archive);
-  expect((await linesOf(job, 3)).at(-1)).toBe("old new old");
+  expect((await linesOf(job, updates + 2)).at(-1)).toBe([...rows, 0].join(" "));
 });
 
 test("batch work that a wrong snapshot has stopped continues with its data after the right one is restored", async () => {
