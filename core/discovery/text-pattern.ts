@@ -1,4 +1,4 @@
-/** Predicts what a node can make of a string with `${…}` references. */
+/** Predicts what a node can make of a string with `${…}` references. It mirrors the client's `taskScope`. */
 import { ownMember } from "#core/base";
 import { allocationName, type Job, type Task, type TaskGroup } from "#core/model";
 

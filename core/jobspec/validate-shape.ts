@@ -5,7 +5,7 @@ import { type Problems, quoted, when } from "./problems.ts";
 const FIELD_ITEMS_MAX = 10_000;
 /** The maximum number of blocks in any one list or map. A block usually costs a node a file, a request or a timer. */
 const FIELD_BLOCKS_MAX = 1024;
-/** The maximum length of a string. Linux passes no longer argument to a program. */
+/** The maximum length of a string, which is that of the longest argument that Linux passes to a program. */
 const FIELD_CHARACTERS_MAX = 128 * 1024;
 const KEY_CHARACTERS_MAX = 4096;
 const GROUP_BLOCKS_MAX = 5_000;

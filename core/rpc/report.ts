@@ -38,7 +38,8 @@ export function packReport(news: AllocationNews): AllocationReport {
 
 /**
  * Sums up a report, or what the servers have stored of one. By comparing the two, a node finds the reports that servers
- * have lost by going back to a snapshot, without repeating all of them whenever it reconnects.
+ * have lost by going back to a snapshot, without repeating all of them whenever it reconnects. The mesh part of a
+ * service is left out, because it changes only with the allocation, and the node then reports it anyway.
  */
 export function reportChecksum({
   details,

@@ -65,7 +65,7 @@ export interface AllocationBatch {
   readonly nodeRemovalIndex?: number | undefined;
   /** The `traceparent` of each traced evaluation, by its id. */
   readonly traceParents?: Readonly<Record<string, string>> | undefined;
-  /** The `reportChecksum` of what the servers know about each live allocation. It is left out like `restoreIndex`. */
+  /** The `reportChecksum` of what the servers know about each live allocation. Only complete lists have it. */
   readonly reportChecksums?: ReadonlyMap<string, number> | undefined;
   /** New or changed allocations, each with its job. */
   readonly changed: readonly Allocation[];

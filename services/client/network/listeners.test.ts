@@ -2,11 +2,11 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, expect, test } from "vitest";
-import { refuseListenedPorts } from "./listeners.ts";
+import { refusePortsInUse } from "./listeners.ts";
 
 /** No other test listens on these addresses. */
 const [OWN, OTHER] = ["127.7.7.1", "127.7.7.2"];
-const isRefused = async (address: string, port: number) => Boolean(await refuseListenedPorts([{ address, port }]));
+const isRefused = async (address: string, port: number) => Boolean(await refusePortsInUse([{ address, port }]));
 
 describe.runIf(process.platform === "linux")("a mapping", () => {
   test.each([

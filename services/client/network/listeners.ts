@@ -14,7 +14,7 @@ const ROW = /^\s*\d+: (\w+):(\w+) \S+ (\w+)/;
  * Refuses mappings that would take the traffic of a listening socket. A mapping is only a firewall rule, so the kernel
  * reports no conflict. Trying to bind the port instead would also fail if an outgoing connection happened to use it.
  */
-export async function refuseListenedPorts(mapped: readonly NodePort[]): Promise<Result<never> | undefined> {
+export async function refusePortsInUse(mapped: readonly NodePort[]): Promise<Result<never> | undefined> {
   if (mapped.length === 0) return undefined;
   for (const table of ["tcp", "tcp6", "udp", "udp6"]) {
     try {

@@ -12,7 +12,7 @@ import { namesIn, readCatalog } from "./catalog.ts";
 import { addressArgIn, mappedPorts, type PortMapping } from "./cni.ts";
 import { checkedConfig, type NetworkConfig } from "./config.ts";
 import { NetworkFingerprint, withModes } from "./fingerprint.ts";
-import { refuseListenedPorts } from "./listeners.ts";
+import { refusePortsInUse } from "./listeners.ts";
 import { isLoopback } from "./name-files.ts";
 import { redirect } from "./redirect.ts";
 
@@ -139,7 +139,7 @@ export class Networks {
       if (!removed.ok) return removed;
       const ports = mappedPorts(plan);
       const refused =
-        refuseProtectedPorts(ports, this.#options.config.protectedPorts) ?? (await refuseListenedPorts(ports));
+        refuseProtectedPorts(ports, this.#options.config.protectedPorts) ?? (await refusePortsInUse(ports));
       if (refused) return refused;
       const attachment = Attachment.of(plan);
       this.#known.set(plan.allocId, undefined);

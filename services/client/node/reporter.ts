@@ -65,8 +65,8 @@ export class StatusReporter {
   }
 
   /**
-   * Returns the services of an allocation if the servers do not know them yet. Unchanged services are not sent again,
-   * because that would bring back a registration that somebody has removed by hand.
+   * Returns the services of an allocation if the servers do not know them yet. Unchanged services are left out, so
+   * that a mere task event does not bring back a registration that somebody has removed by hand.
    */
   #newServices({ allocation: { id }, services }: AllocReport): AllocationUpdate["services"] {
     const digest = JSON.stringify(services);

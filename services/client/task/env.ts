@@ -68,7 +68,8 @@ type Env = Record<string, string>;
 
 /**
  * Returns the values that `${…}` can refer to in a task, and the task's environment. The environment consists of the
- * inherited variables, the `NOMAD_*` variables, and the `env` block of the job.
+ * inherited variables, the `NOMAD_*` variables, and the `env` block of the job. Keep `patternMaker` in step with this
+ * function, because the servers drop services that differ from its prediction.
  */
 export function taskScope(context: TaskContext): Scope {
   const { secrets, hookEnv = {} } = context;

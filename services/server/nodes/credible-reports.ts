@@ -26,7 +26,7 @@ function credibleReport(store: Store, nodeId: string, report: AllocationReport):
   const { job, group } = allocations.versionAt(slot);
   const facts = factsOf(store, slot, nodeId);
   if (services.every((service) => isDeclaredService(job, group, service, facts))) return report;
-  return { ...report, services: onceDeclared(store, slot, services, facts) };
+  return { ...report, services: declaredSincePlacement(store, slot, services, facts) };
 }
 
 function factsOf({ allocations, deployments }: Store, slot: number, nodeId: string): OfferingFacts {
@@ -43,7 +43,7 @@ function factsOf({ allocations, deployments }: Store, slot: number, nodeId: stri
  * Keeps the services of a node that has not yet heard of an update in place. Its version of the job may no longer be
  * stored, so an instance that matches no version stays as it was registered.
  */
-function onceDeclared(
+function declaredSincePlacement(
   store: Store,
   slot: number,
   services: readonly OfferedService[],

@@ -35,5 +35,5 @@ export function refuseProtectedPorts(
 }
 
 export function unmappableText(port: number, reason: string): string {
-  return `port ${port} cannot be mapped, because ${reason}; choose another port, or add this one to the node's client.reserved.reserved_ports so that the scheduler avoids it`;
+  return `port ${port} cannot be mapped, because ${reason}; choose another port or the network mode "host", or add this port to the node's client.reserved.reserved_ports so that the scheduler avoids it`;
 }

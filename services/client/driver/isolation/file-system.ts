@@ -11,7 +11,7 @@ const DEFAULT_CHROOT = "/bin /etc /lib /lib32 /lib64 /run/resolvconf /run/system
 const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
 /** The maximum number of names in the destinations of a task's volumes. The agent opens or creates them in one step. */
 const DESTINATION_NAMES_MAX = 2048;
-/** Linux accepts no longer path. */
+/** The length of the longest path that Linux accepts. */
 const PATH_LENGTH_MAX = 4096;
 
 /** The files that a task sees: its own folder as the root, and mounts on top of it, parents first. */

@@ -3,7 +3,7 @@ import { isAbsolute, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { pinInside } from "#client/confined";
 
-/** Linux starts no program with a longer variable. */
+/** The length of the longest variable that Linux passes to a program. */
 const SEARCH_PATH_LENGTH_MAX = 128 * 1024;
 const SEARCHED_FOLDERS_MAX = 512;
 /** No file has a longer name, so a longer command cannot be on the PATH. */
