@@ -141,6 +141,8 @@ export class Allocations {
       else if (progress === undefined || isUntouched(progress)) fresh.push(runner);
       else this.#resume(runner);
     }
+    const unfinished = this.size - this.#ended.size;
+    if (unfinished > 0) this.#logger.log("info", "taking over the allocations of an earlier agent", { unfinished });
     for (const runner of fresh) this.#begin(runner);
     stopEarlierNode(this.all, this.#options.environment);
     for (const allocId of ended) this.#options.store.remove(allocId);
