@@ -3,7 +3,11 @@ import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
-import { Prng } from "#core/base";
+import { failure, Prng } from "#core/base";
+import { NodeDown, NodeUp, toWireFailure } from "#core/rpc";
+import { empty } from "#core/schema";
+import { decodeBinary, encodeBinary } from "#core/wire";
+import { Presence } from "#client/node";
 import { sleep } from "#client/waiting";
 import { ManualTime, MemoryLogger } from "#test/clients";
 import { sampleNode } from "#test/models";
@@ -56,4 +60,55 @@ test("a server that connects quickly but has stopped answering does not win over
   await timers.pass(15_000);
   link.close();
   expect(dialled).toEqual(["stuck:1", "far:1"]);
+});
+
+const TTL_MS = 10_000;
+const GRACE_MS = 10_000;
+const HOLD_MS = 5_000;
+
+/** A follower that is cut off holds a new stream for some time and then ends it. Its older streams fall silent. */
+function followerAt(address: string, timers: ManualTime, isCutOff: () => boolean): ServerConnections {
+  const lease = { heartbeatTtlMs: TTL_MS, known: true, servers: ["a:1", "b:1", "c:1", "d:1", "e:1"] };
+  const unknown = { failure: toWireFailure(failure("bad_request", "unknown request")) };
+  const open = (): ByteStream => {
+    const stream = new PassThrough();
+    if (isCutOff()) timers.after(HOLD_MS, () => stream.emit("end"));
+    const write = (bytes: Buffer): void => {
+      const up = decodeBinary(NodeUp, bytes);
+      if (isCutOff() || !up.ok) return;
+      const answer = up.value.register || up.value.heartbeat ? { lease } : unknown;
+      stream.emit("data", encodeBinary(NodeDown, empty(NodeDown, { callId: up.value.callId, ...answer })));
+    };
+    return Object.assign(stream, { write, cancel() {} }) as unknown as ByteStream;
+  };
+  return { address, control: open, data: open, close() {}, connected: () => Promise.resolve(true) };
+}
+
+/** Cuts two of five servers off. The node uses one of them under a name. Returns its longest time without a lease. */
+async function longestSilenceMs(seed: number): Promise<number> {
+  const [clock, node, abort] = [new ManualTime(), sampleNode(1), new AbortController()];
+  const ports = { clock, timers: clock, random: new Prng(seed), logger: new MemoryLogger() };
+  const [cutOff, reached] = [[] as string[], [] as number[]];
+  const connect = (address: string) => followerAt(address, clock, () => cutOff.includes(address));
+  const link = new RpcLink({ ...ports, servers: ["name:1"], region: "global", requests: () => undefined, connect });
+  new Presence({
+    ...ports,
+    link,
+    credentials: { nodeId: node.id, secretId: node.secretId },
+    node: () => node,
+    signal: abort.signal,
+    onReached: () => reached.push(clock.monotonicMs()),
+    silenceLimitMs: () => undefined,
+    onRegistered() {},
+  }).start();
+  await clock.pass(12_000);
+  cutOff.push("name:1", "a:1", "b:1");
+  await clock.pass(40_000);
+  abort.abort();
+  link.close();
+  return Math.max(...reached.map((atMs, at) => (reached[at + 1] ?? clock.monotonicMs()) - atMs));
+}
+
+test("followers that accept connections but cannot reach the leader do not get a node marked as down", async () => {
+  for (let seed = 1; seed <= 40; seed++) expect(await longestSilenceMs(seed)).toBeLessThan(TTL_MS + GRACE_MS);
 });

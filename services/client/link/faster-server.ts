@@ -1,5 +1,7 @@
 import type { Timers } from "#core/base";
+import { methods } from "#core/rpc";
 import type { ServerConnections } from "./connection.ts";
+import { ServerStream } from "./server-stream.ts";
 
 /** The time for which the chosen server may connect before others are tried beside it. */
 const HEAD_START_MS = 300;
@@ -10,31 +12,58 @@ interface Search {
   readonly chosen: ServerConnections;
   readonly others: readonly string[];
   readonly connect: (address: string) => ServerConnections;
+  readonly region: string;
+  /**
+   * Whether a server must also show that it reaches the leader. This costs the leader a stream for each candidate, so it
+   * is not worthwhile when all nodes reconnect after an election.
+   */
+  readonly needsLeader: boolean;
   readonly timers: Timers;
+  readonly signal: AbortSignal;
   /** Receives the open connection to a server that has answered before the chosen one. */
   readonly found: (connections: ServerConnections) => void;
 }
 
 /**
- * Tries other servers while the chosen one has not accepted its connection. A node that has just waited for one silent
- * server has only seconds left until it counts as down, so it cannot wait for a second one.
+ * Tries other servers while the chosen one has not answered. A node that has just waited for one silent server
+ * has only seconds left until it counts as down, so it cannot wait for a second one.
  */
-export function findFasterServer({ chosen, others, connect, timers, found }: Search): void {
+export function findFasterServer(search: Search): void {
+  const { chosen, others, connect, timers, found } = search;
   if (!chosen.connected) return;
   const rivals = new Set<ServerConnections>();
+  const ended = new AbortController();
+  const signal = AbortSignal.any([search.signal, ended.signal]);
+  const works = async (server: ServerConnections): Promise<boolean> =>
+    (await server.connected?.()) === true && (!search.needsLeader || reachesLeader(server, { ...search, signal }));
   const end = (): void => {
+    ended.abort();
     timer.cancel();
     for (const rival of rivals) rival.close();
     rivals.clear();
   };
   const attempt = async (rival: ServerConnections): Promise<void> => {
     rivals.add(rival);
-    if (!(await rival.connected?.()) || !rivals.delete(rival)) return;
+    if (!(await works(rival)) || !rivals.delete(rival)) return;
     end();
     found(rival);
   };
   const timer = timers.after(HEAD_START_MS, () => {
     for (const address of others.slice(0, RIVALS_MAX)) void attempt(connect(address));
   });
-  void chosen.connected().then(end);
+  void works(chosen).then(end);
+}
+
+/** Sends an empty request. Only the leader reads the requests of nodes, so its refusal proves that it can be reached. */
+async function reachesLeader(server: ServerConnections, { region, timers, signal }: Search): Promise<boolean> {
+  if (signal.aborted) return false;
+  const hooks = { told() {}, ended() {}, taken() {} };
+  const stream = new ServerStream(
+    server.control(methods.nodeStream),
+    { address: server.address, region, timers },
+    hooks,
+  );
+  const answer = await stream.call({}, signal);
+  stream.close();
+  return !answer.ok && answer.failure.code === "bad_request";
 }

@@ -87,6 +87,8 @@ export class RpcLink implements ServerLink {
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
   #failures = 0;
+  /** Whether the latest call was lost with its stream. The node may then have little time left to reach the leader. */
+  #hasLostCall = false;
   /** The servers that have failed since the last answer. One that connects but never answers must not win a race. */
   readonly #suspects = new Set<string>();
   readonly #answers = new CallerQuota(ANSWERS_AT_ONCE_MAX, ANSWERS_AT_ONCE_MAX, ANSWERS_RESERVE);
@@ -197,6 +199,7 @@ export class RpcLink implements ServerLink {
         hint: "name one in client.servers, or check that the servers are registered in Consul",
       });
     const answer = await stream.call(up.heartbeat ? up : { ...up, agentId: this.#agentId }, signal);
+    this.#hasLostCall = !answer.ok && this.#stream !== stream;
     if (answer.ok) this.#failures = 0;
     if (answer.ok) this.#suspects.clear();
     if (answer.ok && answer.value.lease) this.#servers.learn(answer.value.lease.servers ?? []);
@@ -207,16 +210,17 @@ export class RpcLink implements ServerLink {
   #current(): ServerStream | undefined {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
-    const { timers, tls, connect = (to: string) => new Connections(to, tls) } = this.#options;
+    const { region, timers, tls, connect = (to: string) => new Connections(to, tls) } = this.#options;
     const chosen = connect(address);
     const others = this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other));
-    findFasterServer({ chosen, others, connect, timers, found: (faster) => this.#move(chosen, faster) });
+    const search = { chosen, others, connect, region, timers, signal: this.#leaving.signal };
+    findFasterServer({ ...search, needsLeader: this.#hasLostCall, found: (faster) => this.#move(chosen, faster) });
     return this.#open(chosen);
   }
 
   #move(from: ServerConnections, to: ServerConnections): void {
     if (this.#connections !== from) return to.close();
-    this.#stream?.close(`it had not accepted the connection when ${to.address} did`);
+    this.#stream?.close(`it had not answered when ${to.address} did`);
     if (this.#servers.prefer(to.address)) this.#open(to);
     else to.close();
   }
