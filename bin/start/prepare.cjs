@@ -130,10 +130,16 @@ async function install(say, steps, signal) {
   writeFileSync(stamp, lock);
 }
 
+const buildStamp = join(root, "dist", ".built");
+
+/** Records that the sources with this fingerprint have been built. */
+function markBuilt(built) {
+  writeFileSync(buildStamp, built);
+}
+
 async function build(say, steps, signal) {
-  const stamp = join(root, "dist", ".built");
   const now = fingerprint();
-  if (isStamped(stamp, now)) return;
+  if (isStamped(buildStamp, now)) return;
   say("building");
   steps.spin();
   const advice = "The sources do not compile; `npm run check` says more.";
@@ -141,7 +147,7 @@ async function build(say, steps, signal) {
   await run(compiler, ["-b", "tsconfig.build.json"], { what: "building", advice, signal });
   const table = join(root, "dist/cli/build/main.js");
   await run(process.execPath, [table], { what: "building the table of commands", advice: "", signal });
-  writeFileSync(stamp, now);
+  markBuilt(now);
 }
 
-module.exports = { root, install, build, signalGroup, Trouble };
+module.exports = { root, install, build, fingerprint, markBuilt, signalGroup, Trouble };

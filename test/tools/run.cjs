@@ -6,6 +6,7 @@ const { createHash } = require("node:crypto");
 const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
+const { fingerprint, markBuilt } = require("../../bin/start/prepare.cjs");
 
 const root = join(__dirname, "../..");
 const bin = (name) => join(root, "node_modules", ".bin", name);
@@ -39,9 +40,12 @@ function prepare() {
 }
 
 function build(project) {
+  const sources = fingerprint();
   must(bin("tsc"), ["-b", project]);
   const finish = join(root, "dist/cli/build/main.js");
   if (existsSync(finish)) must(process.execPath, [finish]);
+  // Otherwise the tests of `npm start` would build again, and replace files that other tests are loading.
+  markBuilt(sources);
 }
 
 const commands = {
