@@ -87,7 +87,8 @@ test("a node that was down is not ready until its stalled supervisor has reporte
   client.signal("SIGSTOP");
   process.kill(supervisor, "SIGSTOP");
   writeFileSync(gate, "");
-  await until("the task has ended", () => /^State:\s+Z/m.test(shellStatus()));
+  // The shell replaces itself with `sleep` once it has recorded the exit status.
+  await until("the task has ended", () => /^Name:\s+sleep/m.test(shellStatus()));
   await until("it is lost", async () => (await statuses()).includes("lost"));
   client.signal("SIGCONT");
   await until("the node is back", async () => (await region.node())?.Status !== "down");
