@@ -7,6 +7,7 @@ import {
   appendChecked,
   createMissingFolder,
   overwriteChecked,
+  overwriteIfItFits,
   readChecked,
   readOrSetAside,
   writeChecked,
@@ -21,6 +22,8 @@ const ENDS_SUFFIX = ".ends.json";
 const RETRY_MS = 1_000;
 /** The maximum number of records that are appended to a progress file before the file is rewritten. */
 const APPENDS_MAX = 7;
+/** The number of its last events that show whether a task has ended by itself. */
+const OUTCOME_EVENTS = 2;
 
 /** The content of an allocation's file. It refers to its job by key, because many allocations share one job file. */
 interface AllocationFile {
@@ -99,6 +102,7 @@ export class AllocStore {
     const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
+    if (this.#unwritten.has(path) && isInterrupting(progress)) squeezeIn(path, progress);
   }
 
   /** Stores progress for a caller that cannot wait for free space. On a full disk, the file is overwritten in place. */
@@ -305,6 +309,25 @@ export class AllocStore {
   #path(allocId: string, suffix: string): string {
     return join(this.#directory, `${allocId}${suffix}`);
   }
+}
+
+function isInterrupting({ isStopping, tasks }: AllocSnapshot): boolean {
+  return (
+    isStopping || Object.values(tasks).some((task) => task.isEnding || task.isRestartAsked || task.phase === "killing")
+  );
+}
+
+/**
+ * Stores progress on a full disk, if necessary without most events. A kill does not wait for free space, and the next
+ * agent would otherwise take the clean exit of an interrupted task for the end of its work.
+ */
+function squeezeIn(path: string, progress: AllocSnapshot): void {
+  if (overwriteIfItFits(path, VERSIONS.current, progress)) return;
+  const tasks = Object.entries(progress.tasks).map(([name, task]) => {
+    const events = task.phase === "dead" ? task.state.events?.slice(-OUTCOME_EVENTS) : [];
+    return [name, { ...task, state: { ...task.state, events } }] as const;
+  });
+  overwriteIfItFits(path, VERSIONS.current, { ...progress, tasks: Object.fromEntries(tasks) });
 }
 
 function contains(path: string, body: unknown): boolean {

@@ -7,6 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -113,6 +114,23 @@ export function overwriteChecked(path: string, version: number, body: unknown): 
   try {
     writeFileSync(path, record, { flag: "r+" });
     truncateSync(path, record.length);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Does the same as `overwriteChecked`, but only if the body fits into the file, which keeps its size for the next such
+ * write. Nothing may be appended to the file afterwards.
+ */
+export function overwriteIfItFits(path: string, version: number, body: unknown): boolean {
+  const record = Buffer.from(recordOf(version, body));
+  try {
+    // Readers ignore the padding, as they ignore any incomplete last line.
+    const padded = Buffer.alloc(statSync(path).size, " ");
+    if (record.copy(padded) < record.length) return false;
+    writeFileSync(path, padded, { flag: "r+" });
     return true;
   } catch {
     return false;

@@ -6,6 +6,7 @@ export {
   appendChecked,
   createMissingFolder,
   overwriteChecked,
+  overwriteIfItFits,
   readChecked,
   readOrSetAside,
   syncFolder,

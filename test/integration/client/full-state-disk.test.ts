@@ -6,7 +6,7 @@ import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { TaskGroup } from "#core/model";
+import { hasTaskSucceeded, type TaskGroup } from "#core/model";
 import { type ClientNode, stopTasks } from "#client/node";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { supervisorPlaces } from "#client/supervisor";
@@ -107,6 +107,43 @@ test.runIf(isRoot)("work that stop-tasks interrupts on a full disk does not coun
   await start();
   await eventually("the end is reported", () => servers.updates.get(ID)?.clientStatus !== "running");
   expect(servers.updates.get(ID)?.clientStatus).toBe("failed");
+});
+
+/** Starts work that exits with 0 when it is interrupted, and leaves no room for another record of its progress. */
+async function startWorkAndFill() {
+  const script = `trap "exit 0" INT; echo run >>${folder}/runs; sleep 900 & wait`;
+  const allocation = allocationOf(ID, jobOf("once", "batch", [shellTask("main", script)]));
+  await start();
+  servers.place(allocation);
+  await eventually("the task runs", () => existsSync(join(folder, "runs")));
+  await reached("running");
+  // The first write of an agent replaces the file. It cannot use the rest of the last block, as an append could.
+  await crash();
+  fill(0);
+  await start();
+  await eventually("the takeover", () => client?.isReady);
+  return allocation;
+}
+
+test.runIf(isRoot)("work that is stopped on a full disk does not count as finished under the next agent", async () => {
+  servers.stop(await startWorkAndFill());
+  await reached("complete");
+  await crash();
+  servers.updates.clear();
+  await start();
+  await reached("complete");
+  expect(hasTaskSucceeded(servers.updates.get(ID)?.taskStates["main"])).toBe(false);
+});
+
+test.runIf(isRoot)("work that is restarted on a full disk starts again under the next agent", async () => {
+  await startWorkAndFill();
+  client?.commands.restart(ID, "main", false);
+  await eventually("the task has exited", () => servers.updates.get(ID)?.taskStates["main"]?.restarts || undefined);
+  await crash();
+  free();
+  await start();
+  await eventually("an outcome", () => lines().length > 1 || servers.updates.get(ID)?.clientStatus === "complete");
+  expect(lines()).toEqual(["run", "run"]);
 });
 
 test.runIf(isRoot)("an allocation that cannot be stored does not start before there is room", async () => {
