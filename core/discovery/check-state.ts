@@ -20,6 +20,8 @@ export interface CheckState {
   readonly passingSinceMs: number | undefined;
   /** Whether the check has passed at least once since the service was started. */
   readonly hasPassed: boolean;
+  /** Whether the service ran under an earlier agent. A failure then shows at once, even in the first interval. */
+  readonly isInherited: boolean;
   /** The number of failures in a row that count towards a restart. */
   readonly failures: number;
 }
@@ -28,14 +30,24 @@ export interface CheckState {
 const STARTING_INTERVAL_MS = 1_000;
 
 /**
- * Returns the state before the first answer. `isTrusted` says that the service worked before this agent took it over.
- * Such a service counts as working until it has been checked, so that it stays in service discovery in the meantime.
+ * Returns the state before the first answer. `wasReady` is what an earlier agent last knew about the service, which
+ * keeps that readiness until it has been checked.
  */
-export function newCheckState({ initialStatus }: Check, nowMs: number, isTrusted: boolean): CheckState {
-  const status = isTrusted ? "success" : initialStatus;
+export function newCheckState({ initialStatus }: Check, nowMs: number, wasReady?: boolean): CheckState {
+  const isInherited = wasReady !== undefined;
+  const status = wasReady ? "success" : isInherited ? "pending" : initialStatus;
   const passingSinceMs = status === "success" ? nowMs : undefined;
   const output = "nomad: waiting to run";
-  return { status, statusCode: 0, output, beganAtMs: nowMs, passingSinceMs, hasPassed: false, failures: 0 };
+  return {
+    status,
+    statusCode: 0,
+    output,
+    beganAtMs: nowMs,
+    passingSinceMs,
+    hasPassed: false,
+    isInherited,
+    failures: 0,
+  };
 }
 
 /**
@@ -63,8 +75,10 @@ export function afterAnswer(
   upMs: number | undefined,
 ): CheckState {
   const { statusCode, output, isPassing } = answer;
-  if (answer.isInconclusive || (!isPassing && isStarting(check, state, nowMs))) return { ...state, statusCode, output };
-  const isCounted = !isPassing && check.restart !== undefined && upMs !== undefined && upMs >= check.restart.graceMs;
+  const isEarlyFailure = !isPassing && isStarting(check, state, nowMs);
+  if (answer.isInconclusive || (isEarlyFailure && !state.isInherited)) return { ...state, statusCode, output };
+  const isCounted =
+    !isPassing && !isEarlyFailure && check.restart !== undefined && upMs !== undefined && upMs >= check.restart.graceMs;
   return {
     ...state,
     status: isPassing ? "success" : "failure",

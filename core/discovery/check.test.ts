@@ -91,7 +91,7 @@ describe("the state of a check", () => {
     return answers.reduce(
       (state, [atMs, output]) =>
         afterAnswer(check, state, { isPassing: output === "ok", statusCode: 0, output }, atMs, atMs),
-      newCheckState(check, 0, false),
+      newCheckState(check, 0),
     );
   }
 
@@ -104,11 +104,11 @@ describe("the state of a check", () => {
     expect(nextCheckMs(check, started, 1200)).toBe(10_000);
   });
 
-  test("stays a success after an agent restart, until the check has failed for a whole interval", () => {
+  test("fails at once after an agent restart, but counts towards a restart only after the first interval", () => {
     const refused = { isPassing: false, statusCode: 0, output: "refused" };
     const taken = afterAnswer(check, newCheckState(check, 0, true), refused, 100, 100);
-    expect(taken.status).toBe("success");
-    expect(afterAnswer(check, taken, refused, 10_000, 10_000).status).toBe("failure");
+    expect(taken).toMatchObject({ status: "failure", failures: 0 });
+    expect(afterAnswer(check, taken, refused, 10_000, 60_000).failures).toBe(1);
   });
 
   test("is a failure if the service has not answered after the first interval", () => {

@@ -35,6 +35,8 @@ export interface AllocSnapshot {
   readonly beganAtMs: number;
   /** `beganAtMs` on a clock that cannot be set. The client adds it when it stores the snapshot. */
   readonly beganSinceBoot?: SinceBoot | undefined;
+  /** Whether the checks of each service pass. The client adds this too. */
+  readonly readiness?: readonly (readonly [serviceKey: string, isReady: boolean])[] | undefined;
   readonly isStopping: boolean;
   /** Whether the allocation has exceeded `max_run_duration`. */
   readonly hasOutrun: boolean;

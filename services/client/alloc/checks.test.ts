@@ -61,7 +61,7 @@ test("an allocation is told only of the answers that change its health or the re
     }) as Check;
   checks.update(
     Array.from({ length: 100 }, (_, index) => checkOf(index)),
-    true,
+    () => true,
   );
   await time.pass(2000);
   passing.delete(1);

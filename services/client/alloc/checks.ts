@@ -4,6 +4,8 @@ import type { CheckResult } from "#core/model";
 import type { ChecksHealth } from "#core/runner";
 import type { AllocEnvironment } from "./contract.ts";
 
+export type WasReady = (serviceKey: string) => boolean | undefined;
+
 export interface CheckHooks {
   /** Called when an answer changes whether a service is ready, or whether all awaited checks pass. */
   readonly changed: () => void;
@@ -45,18 +47,25 @@ export class AllocChecks {
   }
 
   /**
-   * Replaces the set of running checks. Unchanged checks keep running. With `areTrusted`, new checks count as passing
-   * until they fail.
+   * Replaces the set of running checks. Unchanged checks keep running. New checks begin with the readiness that
+   * `wasReady` returns for the key of their service, if any.
    */
-  update(checks: readonly Check[], areTrusted: boolean): void {
+  update(checks: readonly Check[], wasReady?: WasReady): void {
     const wanted = new Map(checks.map((check) => [check.id, { check, text: JSON.stringify(check) }]));
     for (const [id, running] of this.#running) if (wanted.get(id)?.text !== running.text) this.#end(running);
-    for (const [id, { check, text }] of wanted) if (!this.#running.has(id)) this.#begin(check, text, areTrusted);
+    for (const [id, { check, text }] of wanted)
+      if (!this.#running.has(id)) this.#begin(check, text, wasReady?.(check.serviceKey));
   }
 
   /** The keys of the services with a check that does not pass. */
   get notReady(): ReadonlySet<string> {
     return new Set(this.#failingOf.keys());
+  }
+
+  /** The key of each service that has checks, and whether all of them pass. */
+  get readiness(): [string, boolean][] {
+    const keys = new Set([...this.#running.values()].map(({ check }) => check.serviceKey));
+    return [...keys].map((key) => [key, !this.#failingOf.has(key)]);
   }
 
   /** The combined health of the checks that a rollout waits for: how long all have been passing, or which one fails. */
@@ -74,8 +83,8 @@ export class AllocChecks {
     return Object.fromEntries([...this.#running].map(([id, running]) => [id, resultOf(running, name)]));
   }
 
-  #begin(check: Check, text: string, isTrusted: boolean): void {
-    const state = newCheckState(check, this.#environment.clock.monotonicMs(), isTrusted);
+  #begin(check: Check, text: string, wasReady: boolean | undefined): void {
+    const state = newCheckState(check, this.#environment.clock.monotonicMs(), wasReady);
     const stop = new AbortController();
     const running: Running = { check, text, stop, state, answeredAtMs: 0, timer: undefined };
     this.#running.set(check.id, running);

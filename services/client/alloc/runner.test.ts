@@ -320,8 +320,8 @@ test.each(["suspended", "restarted"])("a task that crashed while its agent was %
 test("checks get the time to prove an allocation healthy if its deadline has passed while the agent was down", async () => {
   const time = new ManualTime();
   const migrate = empty(MigrateStrategy, { healthCheck: "checks", minHealthyTimeNs: 5e9, healthyDeadlineNs: 60e9 });
-  // This check counts as passing throughout its first interval.
-  const check = empty(ServiceCheck, { type: "tcp", initialStatus: "passing", intervalNs: 3600e9, timeoutNs: 1e9 });
+  using _ = vi.spyOn(Prober.prototype, "ask").mockResolvedValue({ isPassing: true, statusCode: 0, output: "" });
+  const check = empty(ServiceCheck, { type: "tcp", intervalNs: 3600e9, timeoutNs: 1e9 });
   const services = [empty(Service, { name: "web", provider: "nomad", portLabel: "1", checks: [check] })];
   const job = jobWith("service", { migrate, services });
   const { runner: first, driver } = await runWithLateExit(time, job);

@@ -81,8 +81,7 @@ export class AllocRunner {
       awaitsHealth: () => this.#awaitsHealth,
       upMs: (tasks: readonly string[]) => this.#upMs(tasks),
     };
-    const isKnownHealthy = restored !== undefined && allocation.deploymentStatus?.healthy === true;
-    this.#services = new AllocServices(environment, hooks, isKnownHealthy, restored !== undefined);
+    this.#services = new AllocServices(environment, hooks, allocation, restored);
     this.#store = store;
     this.#observer = observer;
     this.#allocation = allocation;
@@ -434,7 +433,8 @@ export class AllocRunner {
   }
 
   #persist(): void {
-    const progress = { ...this.#machine.snapshot(), beganSinceBoot: this.#duration.began };
+    const { readiness } = this.#services;
+    const progress = { ...this.#machine.snapshot(), beganSinceBoot: this.#duration.began, readiness };
     this.#store.writeProgress(this.#allocation.id, progress, this.#machine.isDone);
   }
 

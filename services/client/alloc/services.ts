@@ -10,11 +10,11 @@ import {
   type TaskGroup,
   Task,
 } from "#core/model";
-import type { AllocMachine, ChecksHealth } from "#core/runner";
+import type { AllocMachine, AllocSnapshot, ChecksHealth } from "#core/runner";
 import { empty } from "#core/schema";
 import type { TaskAddress } from "#client/driver/contract";
 import { forgetInserted, interpolate, type Scope } from "#client/task";
-import { AllocChecks } from "./checks.ts";
+import { type WasReady, AllocChecks } from "./checks.ts";
 import { type ConsulHooks, ConsulServices } from "./consul-services.ts";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 import { scopeOf } from "./launch.ts";
@@ -44,21 +44,18 @@ export class AllocServices {
   readonly #checks: AllocChecks;
   readonly #hooks: ConsulHooks;
   #consul: ConsulServices | undefined;
-  /**
-   * Whether the allocation was healthy when this agent took it over, and its checks have not been started yet. The
-   * checks then count as passing until they fail.
-   */
-  #isTrusted: boolean;
+  /** What an earlier agent knew about the services. It is dropped once the checks have been started. */
+  #wasReady: WasReady | undefined;
   #scopes: { readonly inputs: readonly unknown[]; readonly byOwner: Map<string | undefined, Scope> } | undefined;
   #found: Found | undefined;
   #network: AllocNetworkStatus | undefined;
 
-  constructor(environment: AllocEnvironment, hooks: ConsulHooks, isTrusted: boolean, isRestored = false) {
-    this.proxies = new AllocProxies(environment.clock, hooks, isRestored);
+  constructor(environment: AllocEnvironment, hooks: ConsulHooks, allocation: Allocation, restored?: AllocSnapshot) {
+    this.proxies = new AllocProxies(environment.clock, hooks, restored !== undefined);
     this.#environment = environment;
     this.#checks = new AllocChecks(environment, hooks);
     this.#hooks = hooks;
-    this.#isTrusted = isTrusted;
+    this.#wasReady = restored && readinessIn(restored, allocation);
   }
 
   /**
@@ -84,10 +81,14 @@ export class AllocServices {
     const found = this.#find(of, serving, addresses);
     const { offered, checks, inConsul } = found.ok ? found.value : { offered: [], checks: [], inConsul: [] };
     this.#found = { allocation: of.allocation, serving: text, offered };
-    this.#checks.update(checks, this.#isTrusted);
-    this.#isTrusted = false;
+    this.#checks.update(checks, this.#wasReady);
+    this.#wasReady = undefined;
     const updated = isPremature ? undefined : this.#consul?.update(inConsul);
     return updated?.ok === false ? updated : found;
+  }
+
+  get readiness(): AllocSnapshot["readiness"] {
+    return this.#checks.readiness;
   }
 
   get offered(): readonly OfferedService[] {
@@ -116,7 +117,7 @@ export class AllocServices {
   }
 
   stop(): void {
-    this.#checks.update([], false);
+    this.#checks.update([]);
     this.#consul?.detach();
   }
 
@@ -180,4 +181,10 @@ export class AllocServices {
 function hasServices(group: TaskGroup, wanted: string): boolean {
   const offers = ({ services }: TaskGroup | Task) => services?.some(({ provider }) => provider === wanted) === true;
   return offers(group) || group.tasks?.some(offers) === true;
+}
+
+/** Release 0.1.0 stored no readiness. The health of the allocation is then the best guess. */
+function readinessIn({ readiness }: AllocSnapshot, { deploymentStatus }: Allocation): WasReady {
+  const known = new Map(readiness);
+  return (key) => (readiness ? known.get(key) : deploymentStatus?.healthy || undefined);
 }
