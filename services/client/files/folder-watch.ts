@@ -1,23 +1,33 @@
-import { type FSWatcher, watch } from "node:fs";
+import { closeSync, constants, openSync } from "node:fs";
+import { watchFolder } from "#client/log";
 
 /**
  * The interval at which the folder is checked if it cannot be watched, because the system has no watches left or the
  * file system does not support them.
  */
 const BLIND_MS = 100;
+/** A folder with more changes than this in one period is checked again at the end of the period. */
+const EVENTS_MAX = 8;
+const PERIOD_MS = 50;
 
 /** Waits for changes in a folder, with a timeout that the caller chooses. */
 export class FolderWatch implements Disposable {
-  #watcher: FSWatcher | undefined;
+  readonly #watcher: Disposable | undefined;
+  #descriptor: number | undefined;
+  #isBlind = false;
   #hasChanged = false;
   #wake: (() => void) | undefined;
 
   constructor(folder: string) {
     try {
-      this.#watcher = watch(folder, () => this.#changed());
-      this.#watcher.on("error", () => this.#stopWatching());
+      this.#watcher = watchFolder(this.#pin(folder), {
+        eventsMax: EVENTS_MAX,
+        periodMs: PERIOD_MS,
+        changed: () => this.#changed(),
+        failed: () => (this.#isBlind = true),
+      });
     } catch {
-      this.#stopWatching();
+      this.#isBlind = true;
     }
   }
 
@@ -27,12 +37,14 @@ export class FolderWatch implements Disposable {
    */
   async next(withinMs: number, signal: AbortSignal): Promise<void> {
     if (!this.#hasChanged && !signal.aborted)
-      await this.#sleep(this.#watcher ? withinMs : Math.min(withinMs, BLIND_MS), signal);
+      await this.#sleep(this.#isBlind ? Math.min(withinMs, BLIND_MS) : withinMs, signal);
     this.#hasChanged = false;
   }
 
   [Symbol.dispose](): void {
-    this.#watcher?.close();
+    this.#watcher?.[Symbol.dispose]();
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#descriptor = undefined;
     this.#changed();
   }
 
@@ -55,8 +67,10 @@ export class FolderWatch implements Disposable {
     this.#wake?.();
   }
 
-  #stopWatching(): void {
-    this.#watcher?.close();
-    this.#watcher = undefined;
+  /** Returns a path that still leads to this folder when the watch is renewed, even if a task has put a link there. */
+  #pin(folder: string): string {
+    if (process.platform !== "linux") return folder;
+    this.#descriptor = openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY);
+    return `/proc/self/fd/${this.#descriptor}`;
   }
 }

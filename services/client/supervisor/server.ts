@@ -1,9 +1,10 @@
 import { once } from "node:events";
-import { existsSync, type FSWatcher, mkdirSync, rmSync, watch } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { createServer, type Server, Socket } from "node:net";
 import { dirname } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { assert, err, failureOf, ok, product, type Result } from "#core/base";
+import { watchFolder } from "#client/log";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
 import type { Mover } from "./pipe.ts";
@@ -34,6 +35,8 @@ const CONNECTIONS_MAX = 16;
  */
 const CHECK_EVERY_MS = 500;
 const CHECKS_MAX = 50;
+/** The maximum number of events from the folder of the runs in that interval. Tasks cause them through their pipes. */
+const FOLDER_EVENTS_MAX = 10_000;
 /** A supervisor exits after it has had no runs and no agent for this long. */
 const IDLE_MS = 10_000;
 /**
@@ -55,7 +58,6 @@ export class Supervisor implements RunWatcher {
   readonly #connections = new Set<Socket>();
   readonly #server: Server;
   readonly #tools: RunTools;
-  #watcher: FSWatcher | undefined;
   #idleSinceMs = performance.now();
   #unchecked: string[] = [];
   #startsUnderway = 0;
@@ -107,12 +109,12 @@ export class Supervisor implements RunWatcher {
 
   /** Watches the folder of the runs. If the system has no watches left, the regular checks notice the end of tasks. */
   #watchRuns(): void {
-    try {
-      this.#watcher = watch(this.#places.runs, (_, name) => this.#seen(name));
-      this.#watcher.on("error", () => this.#watcher?.close());
-    } catch (error) {
-      process.stderr.write(`the end of tasks is noticed later: ${failureOf(error).message}\n`);
-    }
+    watchFolder(this.#places.runs, {
+      eventsMax: FOLDER_EVENTS_MAX,
+      periodMs: CHECK_EVERY_MS,
+      changed: (name) => this.#seen(name),
+      failed: (error) => process.stderr.write(`the end of tasks is noticed later: ${failureOf(error).message}\n`),
+    });
   }
 
   /** Records the identity of this process, so that an agent can end it if it does not answer. */
@@ -139,7 +141,8 @@ export class Supervisor implements RunWatcher {
   }
 
   #seen(name: string | null): void {
-    if (name?.endsWith(".exit")) this.#runs.get(name.slice(0, -".exit".length))?.check();
+    if (name === null) this.#checkAll();
+    else if (name.endsWith(".exit")) this.#runs.get(name.slice(0, -".exit".length))?.check();
   }
 
   #checkAll(): void {
