@@ -1,9 +1,9 @@
 import { Duplex, Readable } from "node:stream";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { CallerQuota } from "#core/api";
-import { ok } from "#core/base";
+import { failure, FailureError, ok } from "#core/base";
 import { ManualTime } from "#test/clients";
-import { regionBook, sampleNode } from "#test/models";
+import { regionBook, sampleJob, sampleNode } from "#test/models";
 import { until } from "#test/support";
 import type { HttpPorts } from "./ports.ts";
 import { HttpServer } from "./server.ts";
@@ -37,4 +37,34 @@ test("the answers of nodes count against the caller's memory, and a reader that 
   await until("the memory is released", () => lengths.held("127.0.0.1") === 0);
   expect(stalled.destroyed).toBe(true);
   expect(await (await ask()).text()).toHaveLength(ANSWER.length);
+});
+
+test("a log stream that loses its node is cut off, and is not reported as a fault of the server", async () => {
+  const [node, log, report] = [sampleNode(1), vi.fn(), vi.fn()];
+  const book = regionBook([node]);
+  book.register(sampleJob());
+  book.run();
+  const frames = new Readable({ objectMode: true, read: () => undefined });
+  frames.push({ data: Buffer.from("hello") });
+  const server = new HttpServer({
+    state: { store: () => book.store, current: async () => ok(undefined) },
+    route: { isAlone: true },
+    clients: { ownNodeId: () => node.id, ask: async () => ok({ frames }) },
+    region: "global",
+    sharedRules: { authority: { authoritativeRegion: "global" } },
+    hostNames: { own: [], allowed: [] },
+    connectionsPerAddress: 0,
+    timers: new ManualTime(),
+    listLengths: new CallerQuota(ANSWER.length),
+    logger: { log },
+    report,
+  } as unknown as HttpPorts);
+  const url = `http://127.0.0.1:${await server.listen("127.0.0.1", 0).then((port) => port.ok && port.value)}`;
+  onTestFinished(() => server.close());
+  const allocId = book.store.allocations.idAt(0);
+  const answer = await fetch(`${url}/v1/client/fs/logs/${allocId}?task=main&type=stdout&plain=true`);
+  frames.destroy(new FailureError(failure("unavailable", "it broke")));
+  await expect(answer.text()).rejects.toThrow();
+  expect(report).not.toHaveBeenCalled();
+  expect(log).toHaveBeenCalledWith("debug", expect.any(String), { nodeId: node.id, allocId, reason: "it broke" });
 });

@@ -1,4 +1,4 @@
-import { err, failureOf, ok, type Result } from "#core/base";
+import { err, type Failure, FailureError, failureOf, ok, type Result } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { AnswerMemory } from "./answer-memory.ts";
 import type { HttpPorts } from "./ports.ts";
@@ -7,6 +7,22 @@ import type { ApiRequest } from "./request.ts";
 
 /** The maximum size of a node's answer, unless it is streamed. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Says where a streamed answer comes from. */
+export interface AnswerSource {
+  readonly nodeId: string;
+  readonly allocId?: string;
+}
+
+/** Ends a streamed answer because of its node or the connection to it, which is no fault of this server. */
+export class BrokenAnswer extends FailureError {
+  readonly source: AnswerSource;
+
+  constructor(reason: Failure, source: AnswerSource) {
+    super(reason);
+    this.source = source;
+  }
+}
 
 export function allocIdOf({ params }: ApiRequest): string {
   return params["id"] ?? "";

@@ -29,6 +29,7 @@ import { err, type Failure, failure, failureOf, ok, type Result, Turns } from "#
 import { type Credentials, credentialsOf, isUnknownSecret, TASK_HEADER } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
+import { BrokenAnswer } from "./ask-node.ts";
 import { Bodies, hasBody, NO_BODY, refuseUpload } from "./body.ts";
 import { Cancellation } from "./cancellation.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
@@ -236,13 +237,19 @@ export class HttpServer {
     return this.#send(failed(failure("invalid", "websocket connection not found in context")), exchange);
   }
 
-  /** Reports a fault of this server. If a part of the answer has been sent, only closing can tell the caller. */
+  /** Reports why an answer failed. If a part of the answer has been sent, only closing can tell the caller. */
   #fail(error: unknown, response: ServerResponse): void {
-    this.#ports.report(failureOf(error));
+    const isOfNode = error instanceof BrokenAnswer;
+    if (isOfNode) {
+      const { code, message: reason } = error.failure;
+      // A lost connection ends all streams of its node at once.
+      const level = code === "unavailable" ? "debug" : "warn";
+      this.#ports.logger.log(level, "the answer of a node ended early", { ...error.source, reason });
+    } else this.#ports.report(failureOf(error));
     if (response.headersSent) return void response.destroy();
     for (const name of response.getHeaderNames()) response.removeHeader(name);
     const plain = { pretty: false, gzip: false, extraHeaders: {}, yieldQueue: this.#ports.yieldQueue };
-    Promise.resolve(respond(failed(INTERNAL), plain))
+    Promise.resolve(respond(failed(isOfNode ? error.failure : INTERNAL), plain))
       .then((outgoing) => send(outgoing, response))
       .catch(() => response.destroy());
   }

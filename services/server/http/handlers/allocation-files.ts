@@ -1,9 +1,9 @@
 import { parseBool } from "#core/api";
-import { err, type Failure, failure, ok, type Result } from "#core/base";
+import { err, type Failure, failure, FailureError, ok, type Result } from "#core/base";
 import { FileRequest, type LogsRequest, type NodeAnswer } from "#core/rpc";
 import { empty } from "#core/schema";
 import { jsonText } from "#core/wire";
-import { allocIdOf, askAllocation, relay } from "../ask-node.ts";
+import { allocIdOf, type AnswerSource, askAllocation, BrokenAnswer, nodeOfAllocation, relay } from "../ask-node.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed, type Reply, text } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
@@ -30,7 +30,7 @@ const readAt: Handler = (request, ports) => read(partOf(request), request, ports
 
 async function read(file: Result<FileRequest>, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
   const answer = file.ok ? await askAllocation({ readFile: file.value }, request, ports) : file;
-  return answer.ok ? streamed(answer.value, TEXT, true) : failedToRead(answer.failure);
+  return answer.ok ? streamed(answer.value, sourceOf(request, ports), TEXT, true) : failedToRead(answer.failure);
 }
 
 /**
@@ -49,7 +49,7 @@ const stream: Handler = async (request, ports) => {
   const position = positionOf(request, true);
   if (!position.ok) return failed(position.failure);
   const answer = await askAllocation({ streamFile: { ...file.value, ...position.value } }, request, ports);
-  return answer.ok ? streamed(answer.value, TEXT, false) : failed(answer.failure);
+  return answer.ok ? streamed(answer.value, sourceOf(request, ports), TEXT, false) : failed(answer.failure);
 };
 
 const logs: Handler = async (request, ports) => {
@@ -67,27 +67,41 @@ const logs: Handler = async (request, ports) => {
     ? ports.clients.ask(nodeId, nodeRequest, request.cancellation.signal)
     : askAllocation(nodeRequest, request, ports));
   if (!answer.ok) return failed(answer.failure);
-  return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);
+  return streamed(answer.value, sourceOf(request, ports), plain.value ? "text/plain" : "application/json", plain.value);
 };
 
 /**
  * Streams the content of a file. Tasks write these bytes, so `nosniff` keeps a browser from treating them as a page of
  * this agent.
  */
-export function streamed(answer: NodeAnswer, contentType: string, isPlain: boolean): Reply {
+export function streamed(answer: NodeAnswer, source: AnswerSource, contentType: string, isPlain: boolean): Reply {
   return {
     kind: "stream",
     contentType,
-    chunks: chunksOf(answer, isPlain),
+    chunks: chunksOf(answer, source, isPlain),
     headers: { "X-Content-Type-Options": "nosniff" },
   };
 }
 
-async function* chunksOf({ frames }: NodeAnswer, isPlain: boolean): AsyncGenerator<Uint8Array | string> {
-  for await (const frame of frames) {
-    if (!isPlain) yield encodeFrame(frame);
-    else if (frame.data) yield frame.data;
+async function* chunksOf(
+  { frames }: NodeAnswer,
+  source: AnswerSource,
+  isPlain: boolean,
+): AsyncGenerator<Uint8Array | string> {
+  try {
+    for await (const frame of frames) {
+      if (!isPlain) yield encodeFrame(frame);
+      else if (frame.data) yield frame.data;
+    }
+  } catch (error) {
+    throw error instanceof FailureError ? new BrokenAnswer(error.failure, source) : error;
   }
+}
+
+function sourceOf(request: ApiRequest, ports: HttpPorts): AnswerSource {
+  const allocId = allocIdOf(request);
+  const placed = nodeOfAllocation(allocId, ports);
+  return { nodeId: placed.ok ? placed.value : (request.query("kept_on") ?? ""), allocId };
 }
 
 function fileOf(request: ApiRequest): Result<FileRequest> {

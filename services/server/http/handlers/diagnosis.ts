@@ -18,7 +18,7 @@ function diagnose(endpoint: DiagnosisName): Handler {
     if (contentType === undefined) return { kind: "empty", status: 200 };
     return endpoint === "agent.host"
       ? relay(request, Promise.resolve(answer))
-      : streamed(answer.value, contentType, true);
+      : streamed(answer.value, { nodeId: request.query("node_id") ?? "" }, contentType, true);
   };
 }
 
