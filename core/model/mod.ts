@@ -236,7 +236,7 @@ export {
   type AllocatedSharedResourcesDraft,
   type AllocatedTaskResourcesDraft,
 } from "./allocated.ts";
-export { isTaskPaused, TaskEvent, TaskState, type TaskEventDraft, type TaskStateDraft } from "./task-state.ts";
+export * from "./task-state.ts";
 export { runningHoursOf } from "./task-schedule.ts";
 export { AllocMetric, NodeScoreMeta, type AllocMetricDraft, type NodeScoreMetaDraft } from "./metric.ts";
 export {

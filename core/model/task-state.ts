@@ -68,3 +68,6 @@ export const TaskState: Struct<TaskState, TaskStateDraft> = struct("TaskState", 
 export function isTaskPaused({ state, paused }: TaskState): boolean {
   return state !== "dead" && (paused === "scheduled_pause" || paused === "force_pause");
 }
+
+/** The maximum number of events that a task keeps. The oldest ones are dropped. */
+export const TASK_EVENTS_MAX = 10;

@@ -1,11 +1,8 @@
 import type { TaskEvent, TaskEventType } from "#core/model";
-import { TaskEvent as TaskEventNoun } from "#core/model";
+import { TASK_EVENTS_MAX, TaskEvent as TaskEventNoun } from "#core/model";
 import { empty } from "#core/schema";
 import { formatDuration } from "#core/values";
 import type { PauseState } from "./pause.ts";
-
-/** The maximum number of events that a task keeps. The oldest ones are dropped. */
-export const TASK_EVENTS_MAX = 10;
 
 /**
  * The result of a process. If `unknownCause` is set, its exit was not observed, and the code and the signal mean

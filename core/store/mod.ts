@@ -35,7 +35,7 @@ export { reservedPortLists } from "./reserved-ports.ts";
 export type { QuotaAccount } from "./quota-account.ts";
 export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";
 export { variableSizeBytes, volumeSizeMib } from "./storage-sizes.ts";
-export { jobOf, keepAllocation, readAllocation, readAllocationStub } from "./read-allocation.ts";
+export { detailsOf, jobOf, keepAllocation, readAllocation, readAllocationStub } from "./read-allocation.ts";
 export { partsOfServiceId, readServices, serviceInstances } from "./read-services.ts";
 export { meshCopyKey } from "./mesh-copies.ts";
 export { servicesAt } from "./service-table.ts";

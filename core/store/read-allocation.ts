@@ -8,12 +8,19 @@ import {
   assembleAllocation,
   DesiredTransition,
   type Job,
+  TASK_EVENTS_MAX,
+  type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeBinary } from "#core/wire";
 import { healths, type SharedMetric } from "./allocation-table.ts";
 import { placementOf, scoresOf } from "./placement-batch.ts";
 import type { Store } from "./store.ts";
+
+/** Details have room for this many more tasks than their group, which amply covers the status of the network. */
+const SPARE_TASKS = 3;
+/** An event has only a few entries in its `details`. The rest is room for the DNS settings of the network. */
+const ELEMENTS_PER_OBJECT = 16;
 
 /** An allocation and the version of the job that it runs. `alloc.job` is null; call `jobOf` to get the job. */
 export interface StoredAllocation {
@@ -71,7 +78,7 @@ function assembler(store: Store, slot: number, keep: (bytes: Uint8Array) => Uint
       nameIndex,
       placement: placementOf(own),
       control: { ...control, deploymentStatus },
-      details: detailsOf(details),
+      details: detailsOf(details, group),
       known: { ...known, metrics: metricOf(metric, own) },
     });
 }
@@ -92,7 +99,7 @@ export function readAllocationStub(
   const { job, group } = allocations.versionAt(slot);
   const control = store.controlAt(slot);
   const needsReport = options.taskStates || options.description !== false;
-  const details = needsReport ? detailsOf(bytes.get(columns.details.get(slot))) : undefined;
+  const details = needsReport ? detailsOf(bytes.get(columns.details.get(slot)), group) : undefined;
   const placement = placementOf(bytes.get(columns.own.get(slot)));
   const nodeSlot = columns.node.get(slot);
   return {
@@ -145,10 +152,12 @@ function deploymentStatusAt(
 
 /**
  * Decodes the details that a node reported. A node may send anything, so details that cannot be read are left out of
- * the response.
+ * the response. So are details with far more parts than the tasks of the group can have. Checking that here costs
+ * reports nothing, and covers what is already stored. The state machine must not call this.
  */
-export function detailsOf(bytes: Uint8Array): AllocationDetails | undefined {
-  const details = decodeBinary(AllocationDetails, bytes);
+export function detailsOf(bytes: Uint8Array, { tasks }: TaskGroup): AllocationDetails | undefined {
+  const objectsMax = ((tasks?.length ?? 0) + SPARE_TASKS) * (1 + TASK_EVENTS_MAX);
+  const details = decodeBinary(AllocationDetails, bytes, { objectsMax, elementsMax: objectsMax * ELEMENTS_PER_OBJECT });
   return details.ok ? details.value : undefined;
 }
 

@@ -18,7 +18,7 @@ export function worksFromMs(
   details: Uint8Array = allocations.bytes.get(allocations.columns.details.get(slot)),
 ): number {
   const { job, group } = allocations.versionAt(slot);
-  const states = detailsOf(details)?.taskStates ?? {};
+  const states = detailsOf(details, group)?.taskStates ?? {};
   const hasPause = Object.values(states).some((state) => state && isTaskPaused(state));
   const fromMs = (task: TaskState | null | undefined): number => {
     if (!task || isTaskPaused(task)) return 0;

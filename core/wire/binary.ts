@@ -6,6 +6,7 @@
  */
 import { assert, failure, FailureError, failureOf, ok, type Result, Secret } from "#core/base";
 import { empty, type Field, type FieldType, type Struct } from "#core/schema";
+import { Allowance, type BinaryLimits } from "./allowance.ts";
 import { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";
 import { encodeValue } from "./json-encode.ts";
 import { parseJson } from "./json-parse.ts";
@@ -67,8 +68,8 @@ export function writeBinary<T>(writer: ByteWriter, struct: Struct<T>, value: T):
   codecOf(struct).write(writer, value);
 }
 
-export function decodeBinary<T>(struct: Struct<T>, bytes: Uint8Array): Result<T> {
-  return readBinary(struct, new ByteReader(bytes));
+export function decodeBinary<T>(struct: Struct<T>, bytes: Uint8Array, limits?: BinaryLimits): Result<T> {
+  return readBinary(struct, new ByteReader(bytes, 0, bytes.length, limits && new Allowance(limits)));
 }
 
 /** Like `decodeBinary`, but reads everything that is left in the reader. */
@@ -255,7 +256,9 @@ function codecOfType(type: FieldType): Codec {
 }
 
 function readAny(reader: ByteReader): unknown {
-  const parsed = parseJson(reader.text());
+  const text = reader.text();
+  reader.allowance?.takeJson(text);
+  const parsed = parseJson(text);
   if (!parsed.ok) throw new FailureError(failure("corrupt", `binary form: ${parsed.failure.message}`));
   return parsed.value;
 }
@@ -326,6 +329,7 @@ function refCodec(struct: () => Struct, isNullable: boolean): Codec {
       if (reader.isDone && isNullable) return null;
       if (reader.isDone) throw new FailureError(failure("corrupt", `binary form: ${struct().name} is null`));
       reader.byte();
+      reader.allowance?.takeObject();
       return (codec ??= codecOf(struct())).read(reader);
     },
   });

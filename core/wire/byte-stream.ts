@@ -1,4 +1,5 @@
 import { assert, FailureError, failure, utf8Decode } from "#core/base";
+import type { Allowance } from "./allowance.ts";
 
 const INITIAL_BYTES = 1024;
 const SPARE_MAX = 8;
@@ -240,7 +241,11 @@ export class ByteReader {
   readonly #end: number;
   #at: number;
 
-  constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
+  /** Limits what may still be decoded. A reader shares it with the readers of its parts. */
+  readonly allowance: Allowance | undefined;
+
+  constructor(bytes: Uint8Array, start = 0, end = bytes.length, allowance?: Allowance) {
+    this.allowance = allowance;
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
@@ -326,7 +331,7 @@ export class ByteReader {
   part(): ByteReader {
     const length = this.uint();
     const at = this.#skip(length);
-    return new ByteReader(this.#bytes, at, at + length);
+    return new ByteReader(this.#bytes, at, at + length, this.allowance);
   }
 
   /** Returns the remaining bytes without consuming them. */
@@ -345,6 +350,7 @@ export class ByteReader {
   count(): number {
     const count = this.uint();
     if (count > this.remaining) throw corrupt("a count beyond the input");
+    this.allowance?.takeElements(count);
     return count;
   }
 

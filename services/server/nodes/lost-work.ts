@@ -1,6 +1,6 @@
 import { AllocationDetails, type AllocationReport, hasEnded, hasFinishedWork, isBatchJob } from "#core/model";
-import { stopReasons, type Store } from "#core/store";
-import { decodeBinary, encodeBinary } from "#core/wire";
+import { detailsOf, stopReasons, type Store } from "#core/store";
+import { encodeBinary } from "#core/wire";
 
 /**
  * Returns the reports to write in place of those that a node has sent. A node that reconnects may report a batch
@@ -29,8 +29,13 @@ function hasFinishedBeforeMove(store: Store, { id, clientStatus, details }: Allo
   const isMoved =
     allocations.desiredAt(slot) === "evict" || store.controlAt(slot).desiredDescription === stopReasons.migrated;
   if (!isMoved || allocations.columns.isReplaced.get(slot) === 1) return false;
-  const read = decodeBinary(AllocationDetails, details);
-  return read.ok && hasFinishedWork(allocations.versionAt(slot), read.value.taskStates);
+  return showsFinishedWork(store, slot, details);
+}
+
+function showsFinishedWork({ allocations }: Store, slot: number, details: Uint8Array): boolean {
+  const version = allocations.versionAt(slot);
+  const read = detailsOf(details, version.group);
+  return read !== undefined && hasFinishedWork(version, read.taskStates);
 }
 
 /**
@@ -40,10 +45,9 @@ function hasFinishedBeforeMove(store: Store, { id, clientStatus, details }: Allo
 function hasFailedByItself(store: Store, { id, clientStatus, details }: AllocationReport): boolean {
   const slot = clientStatus === "failed" ? lostWorkSlot(store, id) : undefined;
   if (slot === undefined || store.controlAt(slot).desiredDescription !== stopReasons.lost) return false;
-  const read = decodeBinary(AllocationDetails, details);
-  const states = new Map(Object.entries((read.ok && read.value.taskStates) || {}));
-  const { tasks } = store.allocations.versionAt(slot).group;
-  return (tasks ?? []).some(({ name, lifecycle }) => lifecycle?.hook !== "poststop" && states.get(name)?.failed);
+  const { group } = store.allocations.versionAt(slot);
+  const states = new Map(Object.entries(detailsOf(details, group)?.taskStates ?? {}));
+  return (group.tasks ?? []).some(({ name, lifecycle }) => lifecycle?.hook !== "poststop" && states.get(name)?.failed);
 }
 
 /**
@@ -68,10 +72,10 @@ function settled(store: Store, report: AllocationReport): AllocationReport | und
   if (hasFailedAfterCompletion(store, report)) return { ...report, clientStatus: "complete" };
   const slot = hasEnded(report.clientStatus) ? undefined : lostWorkSlot(store, report.id);
   if (slot === undefined) return report;
-  const read = decodeBinary(AllocationDetails, report.details);
-  if (!read.ok || !hasFinishedWork(allocations.versionAt(slot), read.value.taskStates)) return undefined;
+  const read = detailsOf(report.details, allocations.versionAt(slot).group);
+  if (!read || !hasFinishedWork(allocations.versionAt(slot), read.taskStates)) return undefined;
   const details = encodeBinary(AllocationDetails, {
-    ...read.value,
+    ...read,
     clientDescription: "The main tasks have completed",
   });
   return { ...report, clientStatus: "complete", details };
@@ -98,8 +102,7 @@ function isInterrupted(store: Store, { id, clientStatus, details }: AllocationRe
   if (slot === undefined) return false;
   if (allocations.desiredAt(slot) === "run" || store.controlAt(slot).desiredDescription === stopReasons.lost)
     return false;
-  const read = decodeBinary(AllocationDetails, details);
-  return !read.ok || !hasFinishedWork(allocations.versionAt(slot), read.value.taskStates);
+  return !showsFinishedWork(store, slot, details);
 }
 
 /** Whether a node reports the failure of a remaining task before it has learned that the servers completed the work. */
