@@ -1,8 +1,8 @@
 import { err, type Result } from "#core/base";
 import { HostVolume } from "#core/model";
-import { CsiAnswer, type OpenRequest } from "#core/rpc";
+import { CsiAnswer, type OpenRequest, parseNodeAnswer } from "#core/rpc";
 import type { Struct } from "#core/schema";
-import { decodeJson, parseJson } from "#core/wire";
+import { decodeJson } from "#core/wire";
 import { Csi } from "#server/csi";
 import { type ClientsPort, textOf } from "#server/http";
 import { HostVolumes } from "#server/volumes";
@@ -51,7 +51,8 @@ async function askNode<T>(
 ): Promise<Result<T>> {
   const text = await textOf(await clients.ask(nodeId, request, AbortSignal.timeout(ANSWER_TIMEOUT_MS)));
   if (!text.ok) return text;
-  const parsed = parseJson(text.value);
+  const parsed = parseNodeAnswer(text.value);
+  if (!parsed.ok && parsed.failure.code === "too_large") return parsed;
   const answer = parsed.ok ? decodeJson(noun, parsed.value) : parsed;
   return answer.ok ? answer : err("unavailable", "the connection ended before the answer was complete");
 }

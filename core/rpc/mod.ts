@@ -47,3 +47,4 @@ export { type AllocationChanges, encodedJob, type PushedChanges, PushReader, spl
 export { packReport, reportBytes, reportChecksum } from "./report.ts";
 export { CsiAnswer, CsiCall } from "./csi.ts";
 export { type AllocCounters, UsageCounters } from "./usage-counters.ts";
+export { decodeCallUp, decodeDiskRequest, decodeNodeUp, parseNodeAnswer } from "./from-node.ts";

@@ -1,6 +1,7 @@
 import { err, isUuid, ok, type Result } from "#core/base";
-import { type Node, nodeDeviceLimits, nodeEligibilities, type NodeResources } from "#core/model";
+import { Node, nodeDeviceLimits, nodeEligibilities, type NodeResources } from "#core/model";
 import { reservedPortLists } from "#core/store";
+import { encodeJson } from "#core/wire";
 
 /**
  * The maximum length of a node's name, datacenter, class and pool. These become part of evaluations. With a longer one,
@@ -14,6 +15,8 @@ const ADDRESSES_MAX = 4096;
 const RESERVED_PORTS_LENGTH_MAX = 65_536;
 const CORES_MAX = 16_384;
 const CPU_MAX_MHZ = 2 ** 32;
+/** This is twice the size of a log entry, which limits the binary form of a node. */
+const JSON_LENGTH_MAX = 2 * 1024 * 1024;
 const names = [
   ["Datacenter", "datacenter"],
   ["NodeClass", "nodeClass"],
@@ -65,6 +68,12 @@ function admitResources({ cpu, devices, networks, nodeNetworks }: NodeResources)
       `it must have at most ${nodeDeviceLimits.models} models and ${nodeDeviceLimits.instances} instances`,
     );
   return ok(undefined);
+}
+
+/** Refuses a node that would swell lists and events. Empty drivers, ports or volumes are tiny only in binary form. */
+export function admitNodeSize(node: Node): Result<void> {
+  if (encodeJson(Node, node).length <= JSON_LENGTH_MAX) return ok(undefined);
+  return refuse("Node", `it must have at most ${JSON_LENGTH_MAX} characters as JSON`);
 }
 
 function refuse(field: string, reason: string): Result<never> {

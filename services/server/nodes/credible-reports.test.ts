@@ -7,6 +7,7 @@ import {
   ConsulConnect,
   ConsulGateway,
   ConsulSidecarService,
+  DriverInfo,
   type OfferedService,
   Service,
 } from "#core/model";
@@ -187,4 +188,10 @@ test("a node cannot announce the end of another node's allocation", async () => 
   ]);
   await new Promise(setImmediate);
   expect(nodes.endUnderway(id)).toBeUndefined();
+});
+
+test("a node cannot register facts that are small in binary form and huge as JSON", async () => {
+  const drivers = Object.fromEntries(Array.from({ length: 30_000 }, (_, at) => [`d${at}`, empty(DriverInfo)]));
+  const registered = await start(jobWith({})).nodes.register({ ...sampleNode(2), drivers });
+  expect(registered).toMatchObject({ failure: { message: expect.stringContaining("characters as JSON") } });
 });

@@ -4,7 +4,7 @@ import type { PushedChanges } from "#core/rpc";
 import { computedClassOf } from "#core/scheduler";
 import type { ChangeSet } from "#core/store";
 import { type NodeChange, proposeWith } from "#server/leader";
-import { admitNode } from "./admission.ts";
+import { admitNode, admitNodeSize } from "./admission.ts";
 import { credibleReports } from "./credible-reports.ts";
 import { withPlacedCsiPlugins } from "./csi-plugins.ts";
 import { hasChangedForScheduling, isDifferent } from "./facts.ts";
@@ -74,6 +74,8 @@ export class Nodes {
     const status = known?.status === "ready" ? "ready" : "initializing";
     const next: Node = { ...withPlacedCsiPlugins(store, node), computedClass: computedClassOf(node), status };
     if (!known || isDifferent(known, next)) {
+      const sized = admitNodeSize(next);
+      if (!sized.ok) return sized;
       const evaluations = known && hasChangedForScheduling(known, next) ? this.#ports.nodeEvaluations(node.id) : [];
       const writing = proposeWith(this.#ports.propose, evaluations, (together) => ({
         name: "nodeRegister",

@@ -1,4 +1,4 @@
-import { HeartbeatBundle, NodeDown, NodeUp } from "#core/rpc";
+import { decodeNodeUp, HeartbeatBundle, NodeDown } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
@@ -21,7 +21,7 @@ export function answerBundles(stream: ByteStream, options: NodeStreamOptions): v
 }
 
 function answer(message: Uint8Array, servers: readonly string[] | null, options: NodeStreamOptions): Uint8Array {
-  const up = decodeBinary(NodeUp, message);
+  const up = decodeNodeUp(message);
   if (!up.ok) return UNANSWERED;
   const { callId, heartbeat } = up.value;
   if (!heartbeat || mismatchOf(up.value, options.region)) return UNANSWERED;

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { failureOf, orThrow, type Timers } from "#core/base";
-import { CallUp, DISK_TRANSFER_MS, DiskRequest, toWireFailure } from "#core/rpc";
+import { CallUp, decodeDiskRequest, DISK_TRANSFER_MS, toWireFailure } from "#core/rpc";
 import { empty } from "#core/schema";
-import { decodeBinary, encodeBinary } from "#core/wire";
+import { encodeBinary } from "#core/wire";
 import type { DiskRelay } from "#server/nodes";
 import type { ByteStream } from "./byte-stream.ts";
 
@@ -16,7 +16,7 @@ export async function answerDiskCall(stream: ByteStream, relay: DiskRelay, timer
     stream.write(Buffer.from(encodeBinary(CallUp, empty(CallUp, message))));
   try {
     const [bytes] = (await once(stream, "data", { signal })) as [Buffer];
-    const request = orThrow(decodeBinary(DiskRequest, bytes));
+    const request = orThrow(decodeDiskRequest(bytes));
     for await (const { file, offset, data = null, fileEvent = "" } of relay.answer(request, signal))
       if (!send({ frame: { file, offset, data, fileEvent } })) await once(stream, "drain", { signal });
   } catch (error) {

@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { err, failure, FailureError, ok, orThrow, type Random, type Result, type Timers, uuidFrom } from "#core/base";
-import { CallUp, CommandInput, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
+import { CommandInput, decodeCallUp, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
 import { empty } from "#core/schema";
-import { decodeBinary, encodeBinary } from "#core/wire";
+import { encodeBinary } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 
 /** The time within which a node must answer a request by calling back. */
@@ -76,7 +76,7 @@ export class NodeCalls {
     stream.on("error", () => undefined);
     stream.once("data", (bytes: Buffer) => {
       stream.pause();
-      const first = decodeBinary(CallUp, bytes);
+      const first = decodeCallUp(bytes);
       const settle = first.ok ? this.#owed.get(first.value.requestId) : undefined;
       if (!first.ok || !settle) return void stream.end();
       if (!first.value.failure) return settle(ok(stream));
@@ -121,7 +121,7 @@ function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
 async function* framesOf(stream: ByteStream, signal: AbortSignal): AsyncGenerator<FileFrame> {
   try {
     for await (const bytes of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      const message = orThrow(decodeBinary(CallUp, bytes));
+      const message = orThrow(decodeCallUp(bytes));
       if (message.failure) throw new FailureError(fromWireFailure(message.failure));
       if (message.frame) yield message.frame;
     }

@@ -1,6 +1,7 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { type Logger, ok, Prng, Secret } from "#core/base";
+import { AllocationReport, Node, NodeResources } from "#core/model";
 import { CallUp, NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
@@ -192,4 +193,17 @@ test.each([
   expect(first.answers).toHaveLength(answers);
   await timers.pass(1);
   expect(first.answers[1]).toMatchObject({ callId: 2, lease: { heartbeatTtlMs: 1 } });
+});
+
+test.each<Partial<NodeUp>>([
+  { reports: { credentials, reports: Array(40_000).fill(empty(AllocationReport, { clientStatus: "lost" })) } },
+  {
+    register: empty(Node, {
+      nodeResources: empty(NodeResources, { processors: { topology: Array.from({ length: 40_000 }, () => ({})) } }),
+    }),
+  },
+])("a message that would decode into too many objects ends the stream (%#)", async (up) => {
+  const { wire } = serve({});
+  wire.call(1, up);
+  await expect.poll(() => wire.refusal).toMatch(/too many objects/);
 });

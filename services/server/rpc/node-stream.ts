@@ -1,15 +1,15 @@
 import { err, type Failure, failure, failureOf, type Logger, ok, type Result } from "#core/base";
 import {
+  decodeNodeUp,
   isAnsweredInOrder,
   NODE_STREAM_VERSION,
   NodeCredentials,
   type NodeDown,
-  NodeUp,
+  type NodeUp,
   type OpenRequest,
   splitPush,
   toWireFailure,
 } from "#core/rpc";
-import { decodeBinary } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
 import { NodeOutbox } from "./node-outbox.ts";
@@ -116,7 +116,7 @@ export class NodeStream {
   }
 
   #read(bytes: Buffer): void {
-    const read = decodeBinary(NodeUp, bytes);
+    const read = decodeNodeUp(bytes);
     if (!read.ok) return this.end(read);
     if (read.value.isReceipt) return this.#outbox.receiptArrived();
     const { memory } = this.#stream;

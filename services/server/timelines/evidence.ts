@@ -1,12 +1,14 @@
 import type { Result } from "#core/base";
 import { CheckResult, type LogTail, type Timeline, type TimelineEvent } from "#core/model";
-import type { OpenRequest } from "#core/rpc";
-import { decodeJson, parseJson } from "#core/wire";
+import { type OpenRequest, parseNodeAnswer } from "#core/rpc";
+import { decodeJson } from "#core/wire";
 import { type FailedAllocation, timelineEvent } from "./describe.ts";
 
 /** The maximum number of bytes that are read from the end of one log. */
 const TAIL_BYTES_MAX = 2048;
 const CHECKS_MAX = 10;
+/** The maximum number of JSON values in the results of all checks of an allocation. */
+const CHECK_VALUES_MAX = 32 * 1024;
 
 /** Sends a request to a node and returns its complete answer. It fails after a short timeout. */
 export type AskNode = (nodeId: string, request: Partial<OpenRequest>) => Promise<Result<string>>;
@@ -49,7 +51,7 @@ function lastLines(text: string, count: number): string {
 }
 
 function checkEvents(json: string, timeMs: number): TimelineEvent[] {
-  const parsed = parseJson(json);
+  const parsed = parseNodeAnswer(json, CHECK_VALUES_MAX);
   const results = Object.values((parsed.ok && parsed.value) || {}).flatMap((value) => {
     const result = decodeJson(CheckResult, value);
     return result.ok ? [result.value] : [];

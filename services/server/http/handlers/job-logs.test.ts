@@ -9,3 +9,7 @@ test("only objects are taken from the answer of a node, and their NodeID is set 
 test("the answer of a node is ignored if it lists implausibly many allocations", () => {
   expect(keptIn(JSON.stringify(Array.from({ length: 10_001 }, () => ({}))), "node")).toEqual([]);
 });
+
+test("the answer of a node is ignored if it has too many values", () => {
+  expect(keptIn(JSON.stringify([{ Tasks: Array.from({ length: 300_000 }, () => ({})) }]), "node").length).toBe(0);
+});

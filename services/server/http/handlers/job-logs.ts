@@ -1,6 +1,6 @@
 import { failure, slicesOf } from "#core/base";
 import { KEEPS_LOGS, LogPagesRequest, LOGS_PER_REQUEST_MAX } from "#core/model";
-import { parseJson } from "#core/wire";
+import { parseNodeAnswer } from "#core/rpc";
 import { relay, textOf } from "../ask-node.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed, json } from "../reply.ts";
@@ -70,7 +70,7 @@ export async function keptOn(
  * because spreading a long string would create millions of properties.
  */
 export function keptIn(answer: string, nodeId: string): object[] {
-  const list = parseJson(answer);
+  const list = parseNodeAnswer(answer);
   if (!list.ok || !Array.isArray(list.value) || list.value.length > LISTED_MAX) return [];
   return list.value.flatMap((item: unknown) =>
     typeof item === "object" && item !== null && !Array.isArray(item) ? { ...item, NodeID: nodeId } : [],
