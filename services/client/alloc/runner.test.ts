@@ -14,6 +14,7 @@ import {
 } from "#core/model";
 import { events } from "#core/runner";
 import { empty } from "#core/schema";
+import { Prober } from "#client/checks";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import type { Driver, RunWatcher } from "#client/driver/contract";
 import { sleep } from "#client/waiting";
