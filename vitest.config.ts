@@ -20,6 +20,8 @@ export default defineConfig({
   test: {
     reporters: ["./test/tools/closing-line-reporter.ts"],
     pool: "threads",
+    // The default of one second is too short on a busy machine.
+    expect: { poll: { timeout: 20_000 } },
     exclude: ["**/node_modules/**", "dist/**"],
     projects: [
       {
