@@ -44,7 +44,7 @@ export class AllocServices {
   readonly #checks: AllocChecks;
   readonly #hooks: ConsulHooks;
   #consul: ConsulServices | undefined;
-  /** What an earlier agent knew about the services. It is dropped once the checks have been started. */
+  /** The readiness of the services under an earlier agent. It is dropped once the checks have been started. */
   #wasReady: WasReady | undefined;
   #scopes: { readonly inputs: readonly unknown[]; readonly byOwner: Map<string | undefined, Scope> } | undefined;
   #found: Found | undefined;
