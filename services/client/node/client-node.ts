@@ -401,6 +401,7 @@ export class ClientNode {
         settings: config.template,
         region: config.region,
         credentials: this.#credentials,
+        isForgotten: (allocId) => this.#region.isForgotten(allocId),
       }),
       maxKillTimeoutNs: () => this.#maxKillTimeoutMs * 1e6,
       hostEnv: passedOn(config.hostEnv, config.options),

@@ -7,7 +7,7 @@ import { NodeBudget } from "./budget.ts";
 import { type QueryOptions, SharedQueries } from "./queries.ts";
 import { rendererLimits, TemplateRenderer } from "./renderer.ts";
 import type { TemplateSettings } from "./settings.ts";
-import { liveSources, type TaskAccess } from "./sources.ts";
+import { liveSources, type RegionOfNode, type TaskAccess } from "./sources.ts";
 import { TaskTemplates, type TemplatesOfTask } from "./task-templates.ts";
 import { type ReadingTask, watchVariable } from "./variables.ts";
 
@@ -18,9 +18,8 @@ const TURN_INTERVAL_MS = 20;
 /** The part of the heap that templates may fill. It is small, because data needs several times its counted length. */
 const HEAP_FRACTION_MAX = 1 / 8;
 
-export interface NodeTemplatesOptions extends Omit<QueryOptions, "waitMs"> {
+export interface NodeTemplatesOptions extends Omit<QueryOptions, "waitMs">, RegionOfNode {
   readonly settings: TemplateSettings;
-  readonly region: string;
   readonly clock: Clock;
   /** Replaces the limit on the memory of all templates in tests. */
   readonly bytesMax?: number;
@@ -79,7 +78,7 @@ export class NodeTemplates {
       denied: this.#options.settings.denied ?? deniedByDefault,
       variableScope: { namespace: reading.allocation.namespace, region: this.#options.region },
       renderer: this.#renderer,
-      sources: liveSources(this.#queries, reading, this.#options.region, share),
+      sources: liveSources(this.#queries, reading, this.#options, share),
       share,
     });
   }

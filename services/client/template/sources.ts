@@ -20,9 +20,15 @@ type NamespaceRows = readonly { readonly Services: readonly RegistrationData[] }
 
 /** A task, with its own access to Consul and Vault. */
 export interface TaskAccess extends ReadingTask {
+  readonly allocation: ReadingTask["allocation"] & { readonly id: string };
   readonly consul: WatchConsul;
   readonly vault: TaskSecrets | undefined;
   readonly hasVaultBlock?: boolean;
+}
+
+export interface RegionOfNode {
+  readonly region: string;
+  readonly isForgotten?: (allocId: string) => boolean;
 }
 
 const NO_VAULT = "the task has no token for Vault; add a vault block to it";
@@ -32,7 +38,7 @@ const NO_CLUSTER = "the task has no token for Vault; enable its cluster in a vau
 export function liveSources(
   queries: SharedQueries,
   task: TaskAccess,
-  region: string,
+  { region, isForgotten }: RegionOfNode,
   share: TaskShare,
 ): DependencySources {
   return {
@@ -45,8 +51,12 @@ export function liveSources(
           : refusedWatch(task.hasVaultBlock ? NO_CLUSTER : NO_VAULT, onAnswer);
       const message = refusalOf(dependency, task.allocation.namespace, region);
       if (message !== undefined) return refusedWatch(message, onAnswer);
-      const denied = (reason: string): void => onAnswer({ kind: "error", message: reason });
-      return follow({ queries, task, denied }, dependency, onAnswer);
+      // Servers that have lost an allocation have also lost its services and variables. Their answers would restart it.
+      const unlessForgotten: OnAnswer = (...answer) => {
+        if (!isForgotten?.(task.allocation.id)) onAnswer(...answer);
+      };
+      const denied = (reason: string): void => unlessForgotten({ kind: "error", message: reason });
+      return follow({ queries, task, denied }, dependency, unlessForgotten);
     },
   };
 }

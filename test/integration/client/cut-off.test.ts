@@ -1,5 +1,5 @@
 /** These tests suspend a real client, or restart its server, while tasks run. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -109,4 +109,26 @@ test("a node keeps its tasks if its server comes back without its state", async 
     return found?.Status === "ready" && (found.StatusDescription !== "" || !isSame(task)) && found;
   });
   expect([isSame(task), node.StatusDescription]).toEqual([true, expect.stringContaining("has forgotten") as string]);
+});
+
+test("templates keep their services if the server comes back without its state", async () => {
+  const task = {
+    Templates: [{ DestPath: "local/ports", EmbeddedTmpl: '{{range nomadService "web"}}{{.Port}}{{end}}', Splay: 0 }],
+  };
+  const runOnPort = async (port: string): Promise<() => string> => {
+    const link = join(folder, `ports-${port}`);
+    const group = { Services: [{ Name: "web", Provider: "nomad", PortLabel: port }] };
+    await region.server.call(
+      "/v1/jobs",
+      scriptJob("web", `ln -sf $PWD/local/ports ${link}; sleep 600; :`, { group, task }),
+    );
+    const read = (): string => (existsSync(link) ? readFileSync(link, "utf8") : "");
+    await until("the template has the port", () => read() === port);
+    return read;
+  };
+  const readOld = await runOnPort("81");
+  await region.restartServer("empty-again");
+  // Both tasks share one query, and the old one gets each answer first.
+  await runOnPort("82");
+  expect(readOld()).toBe("81");
 });

@@ -180,9 +180,22 @@ const ofAllocation: Handler = (request, ports) => {
   );
 };
 
+/**
+ * Refuses a node that asks on behalf of its tasks although it has no allocations. The servers have then lost their state,
+ * and the node may not know that yet. It would write the empty catalog into the files of running tasks.
+ */
+function unlessNodeIsForgotten(handler: Handler): Handler {
+  return (request, ports) => {
+    const nodeId = request.nodeCredentials?.split(":")[0];
+    const { allocations, nodes } = ports.state.store();
+    if (nodeId === undefined || allocations.ofNode(nodes.slotOf(nodeId)).length > 0) return handler(request, ports);
+    return failed(err("denied", "the servers know no allocation of this node").failure);
+  };
+}
+
 export const serviceHandlers = {
-  "services.list": listServices,
-  "service.read": readService,
+  "services.list": unlessNodeIsForgotten(listServices),
+  "service.read": unlessNodeIsForgotten(readService),
   "service.delete": deleteInstance,
   "job.services": ofJob,
   "allocation.services": ofAllocation,
