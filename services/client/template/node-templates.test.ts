@@ -47,7 +47,7 @@ class TestNode {
     put("a");
     const tell = (line: string): void => void this.lines.push(`${namespace}: ${line}`);
     const ignore = (): void => undefined;
-    const allocation = { namespace, jobId: "j", taskGroup: "g" };
+    const allocation = { id: "a", namespace, jobId: "j", taskGroup: "g" };
     const prepared = await this.#templates.prepare(
       { allocation, task: { name: "t" }, consul: () => ({ [Symbol.dispose]: ignore }), vault: undefined },
       {
