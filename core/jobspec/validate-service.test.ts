@@ -32,3 +32,13 @@ test.each(["nomad", "consul"])(
     expect(["65535", "70000", "${NOMAD_META_port}"].flatMap(refusals)).not.toContain(true);
   },
 );
+
+test.each([
+  ["none", "http", true],
+  ["none", "script", false],
+  ["bridge", "http", false],
+])("in network mode %s, a check of type %s is refused: %s", (mode, type, isRefused) => {
+  const services = [empty(Service, { name: "web", checks: [empty(ServiceCheck, { type, portLabel: "7777" })] })];
+  const group = sampleGroup({ networks: [empty(NetworkResource, { mode })], tasks: [sampleTask({ services })] });
+  expect(groupServiceProblems(group).join().includes("cannot reach")).toBe(isRefused);
+});

@@ -43,6 +43,7 @@ export function groupServiceProblems(group: TaskGroup): Problems {
     ...duplicates(group),
     ...nativeGroupFaults(group),
     ...consulCountFaults(group),
+    ...unreachableCheckFaults(group),
     ...consulCheckPortFaults(group),
     ...portNumberFaults(group),
   ];
@@ -86,6 +87,17 @@ function consulCountFaults(group: TaskGroup): Problems {
       `a group can have at most ${CONSUL_CHECKS_PER_GROUP_MAX} checks in Consul, and this one has ${checkCount}; combine checks or split the group`,
     ],
   );
+}
+
+/** Without a network, a check could only reach other programs on the node, and would show the job their answers. */
+function unreachableCheckFaults(group: TaskGroup): Problems {
+  if (group.networks?.[0]?.mode !== "none") return [];
+  return allServices(group)
+    .filter(({ checks }) => checks?.some(({ type }) => type !== "script"))
+    .map(
+      ({ name }) =>
+        `the checks of service ${quoted(name)} cannot reach a group with network mode "none"; remove them, or use mode "bridge"`,
+    );
 }
 
 function consulCheckPortFaults(group: TaskGroup): Problems {
