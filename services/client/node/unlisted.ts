@@ -34,7 +34,7 @@ export class KeptDisks {
     this.#expired = expired;
   }
 
-  /** Whether the garbage collector must spare a disk, because the servers are known to have gone back in time. */
+  /** Whether the garbage collector must spare a disk, because the servers have at some time gone back to an older state. */
   isProtected(allocId: string): boolean {
     return this.#kept.get(allocId)?.isProtected ?? false;
   }
@@ -46,7 +46,7 @@ export class KeptDisks {
       this.release(allocId);
       this.#expired(allocId);
     });
-    this.#kept.set(allocId, { timer, isProtected: createIndex < restoreIndex || createIndex > index });
+    this.#kept.set(allocId, { timer, isProtected: restoreIndex > 0 || createIndex > index });
     const places = allocPlaces(allocDirectory, allocId);
     if (!hasData(places)) return;
     logger.log("warn", `the sticky disk of ${name} is kept for up to a day in ${places.root}`, {
