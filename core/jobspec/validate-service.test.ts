@@ -40,5 +40,5 @@ test.each([
 ])("in network mode %s, a check of type %s is refused: %s", (mode, type, isRefused) => {
   const services = [empty(Service, { name: "web", checks: [empty(ServiceCheck, { type, portLabel: "7777" })] })];
   const group = sampleGroup({ networks: [empty(NetworkResource, { mode })], tasks: [sampleTask({ services })] });
-  expect(groupServiceProblems(group).join().includes("cannot reach")).toBe(isRefused);
+  expect(groupServiceProblems(group).join().includes("need a network")).toBe(isRefused);
 });

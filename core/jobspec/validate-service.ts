@@ -89,14 +89,14 @@ function consulCountFaults(group: TaskGroup): Problems {
   );
 }
 
-/** Without a network, a check could only reach other programs on the node, and would show the job their answers. */
+/** Without a network, a check could only reach programs outside the group, and would show the job their answers. */
 function unreachableCheckFaults(group: TaskGroup): Problems {
   if (group.networks?.[0]?.mode !== "none") return [];
   return allServices(group)
     .filter(({ checks }) => checks?.some(({ type }) => type !== "script"))
     .map(
       ({ name }) =>
-        `the checks of service ${quoted(name)} cannot reach a group with network mode "none"; remove them, or use mode "bridge"`,
+        `the checks of service ${quoted(name)} need a network, but the group has the mode "none"; remove them, or use another mode`,
     );
 }
 

@@ -152,8 +152,8 @@ function deploymentStatusAt(
 
 /**
  * Decodes the details that a node reported. A node may send anything, so details that cannot be read are left out of
- * the response. So are details with far more parts than the tasks of the group can have. Checking that here costs
- * reports nothing, and covers what is already stored. The state machine must not call this.
+ * the response. So are details with far more parts than the tasks of the group can have. Checking that here does
+ * not slow down reports, and covers what is already stored. The state machine must not call this.
  */
 export function detailsOf(bytes: Uint8Array, { tasks }: TaskGroup): AllocationDetails | undefined {
   const objectsMax = ((tasks?.length ?? 0) + SPARE_TASKS) * (1 + TASK_EVENTS_MAX);

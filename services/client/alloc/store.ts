@@ -102,7 +102,7 @@ export class AllocStore {
     const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
-    if (this.#unwritten.has(path) && isInterrupting(progress)) squeezeIn(path, progress);
+    if (this.#unwritten.has(path) && isInterrupting(progress)) writeOnFullDisk(path, progress);
   }
 
   /** Stores progress for a caller that cannot wait for free space. On a full disk, the file is overwritten in place. */
@@ -321,7 +321,7 @@ function isInterrupting({ isStopping, tasks }: AllocSnapshot): boolean {
  * Stores progress on a full disk, if necessary without most events. A kill does not wait for free space, and the next
  * agent would otherwise take the clean exit of an interrupted task for the end of its work.
  */
-function squeezeIn(path: string, progress: AllocSnapshot): void {
+function writeOnFullDisk(path: string, progress: AllocSnapshot): void {
   if (overwriteIfItFits(path, VERSIONS.current, progress)) return;
   const tasks = Object.entries(progress.tasks).map(([name, task]) => {
     const events = task.phase === "dead" ? task.state.events?.slice(-OUTCOME_EVENTS) : [];

@@ -15,7 +15,7 @@ interface Search {
   readonly region: string;
   /**
    * Whether a server must also show that it reaches the leader. This costs the leader a stream for each candidate, so it
-   * is not worthwhile when all nodes reconnect after an election.
+   * is skipped for a node whose idle stream has ended, as most do at an election.
    */
   readonly needsLeader: boolean;
   readonly timers: Timers;

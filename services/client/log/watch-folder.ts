@@ -1,6 +1,6 @@
 import { type FSWatcher, watch } from "node:fs";
 
-interface FolderWatchOptions {
+interface ThrottledWatchOptions {
   /** After this many events, the watch rests until the end of the period. */
   readonly eventsMax: number;
   readonly periodMs: number;
@@ -14,7 +14,10 @@ interface FolderWatchOptions {
  * Watches a folder whose files a task can touch. Node.js reads events from the kernel until none are left, so with a
  * plain `fs.watch`, a task that writes fast enough stops the event loop. Only closing the watch ends such a flood.
  */
-export function watchFolder(folder: string, { eventsMax, periodMs, changed, failed }: FolderWatchOptions): Disposable {
+export function watchFolder(
+  folder: string,
+  { eventsMax, periodMs, changed, failed }: ThrottledWatchOptions,
+): Disposable {
   let watcher: FSWatcher | undefined;
   let period: NodeJS.Timeout | undefined;
   let events = 0;

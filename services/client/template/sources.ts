@@ -28,6 +28,7 @@ export interface TaskAccess extends ReadingTask {
 
 export interface RegionOfNode {
   readonly region: string;
+  /** Whether the servers have lost the record of an allocation that still runs. */
   readonly isForgotten?: (allocId: string) => boolean;
 }
 

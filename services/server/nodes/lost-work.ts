@@ -83,7 +83,8 @@ function settled(store: Store, report: AllocationReport): AllocationReport | und
 
 /**
  * Whether a service or system allocation has stopped although a restored snapshot wants it to run. The report may have
- * left its node before the restore. Only a lost allocation gets a replacement that inherits its sticky disk.
+ * left its node before the restore. Only a lost allocation gets a replacement that inherits its sticky disk. The rule
+ * has no time limit, because the node may have been away for long.
  */
 function isWantedByRestore({ allocations, restoration }: Store, { id, clientStatus }: AllocationReport): boolean {
   const slot = clientStatus === "complete" ? allocations.slotOf(id) : undefined;

@@ -183,6 +183,7 @@ export class NodeStream {
     }
     if (up.reports) return this.#report(up.reports.credentials, up.reports.reports ?? []);
     if (up.watch) return this.#startWatch(up.watch, up.sendsReceipts);
+    // Nodes rely on this code when they send an empty request to find out whether a server reaches the leader.
     return Promise.resolve(err("bad_request", "the node stream does not know this request"));
   }
 

@@ -181,10 +181,10 @@ const ofAllocation: Handler = (request, ports) => {
 };
 
 /**
- * Refuses a node that asks on behalf of its tasks although it has no allocations. The servers have then lost their state,
+ * Refuses a node that asks on behalf of its tasks although it has no allocations. The servers may have lost their state,
  * and the node may not know that yet. It would write the empty catalog into the files of running tasks.
  */
-function unlessNodeIsForgotten(handler: Handler): Handler {
+function unlessNodeHasNoAllocations(handler: Handler): Handler {
   return (request, ports) => {
     const nodeId = request.nodeCredentials?.split(":")[0];
     const { allocations, nodes } = ports.state.store();
@@ -194,8 +194,8 @@ function unlessNodeIsForgotten(handler: Handler): Handler {
 }
 
 export const serviceHandlers = {
-  "services.list": unlessNodeIsForgotten(listServices),
-  "service.read": unlessNodeIsForgotten(readService),
+  "services.list": unlessNodeHasNoAllocations(listServices),
+  "service.read": unlessNodeHasNoAllocations(readService),
   "service.delete": deleteInstance,
   "job.services": ofJob,
   "allocation.services": ofAllocation,
