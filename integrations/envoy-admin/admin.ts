@@ -1,14 +1,16 @@
 import { request } from "node:http";
+import type { Socket } from "node:net";
 import { err, ok, type Result } from "#core/base";
 
 const CALL_TIMEOUT_MS = 5_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The address of an Envoy's admin interface: a Unix socket, or a host and a port. */
+/** The address of an Envoy's admin interface: a Unix socket, a host and a port, or a function that connects. */
 export interface AdminAddress {
   readonly socketPath?: string;
   readonly host?: string;
   readonly port?: number;
+  readonly createConnection?: () => Socket;
 }
 
 export interface Counter {
@@ -29,7 +31,9 @@ export class EnvoyAdmin {
   call(path: string, method = "GET"): Promise<Result<string>> {
     return new Promise((resolve) => {
       // Connections are not reused, because a socket path under /proc may later belong to another Envoy.
-      const sent = request({ ...this.#address, path, method, agent: false, timeout: CALL_TIMEOUT_MS }, (answer) => {
+      // Node ignores createConnection unless the agent is left undefined.
+      const agent = this.#address.createConnection ? undefined : false;
+      const sent = request({ ...this.#address, path, method, agent, timeout: CALL_TIMEOUT_MS }, (answer) => {
         const chunks: Buffer[] = [];
         let length = 0;
         answer.on("data", (chunk: Buffer) => {
@@ -44,7 +48,7 @@ export class EnvoyAdmin {
           else resolve(err("unavailable", `Envoy answered ${answer.statusCode} to ${path}: ${text.trim()}`));
         });
       });
-      sent.on("timeout", () => {
+      sent.setTimeout(CALL_TIMEOUT_MS, () => {
         resolve(err("timeout", `Envoy's admin interface: no answer within ${CALL_TIMEOUT_MS / 1000} s`));
         sent.destroy();
       });

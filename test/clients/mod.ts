@@ -15,3 +15,4 @@ export {
 export { Crowd } from "./crowd.ts";
 export { startedTaskDetails } from "./crowd-node.ts";
 export { allocEnvironment } from "./alloc-environment.ts";
+export { canRefuseDescriptors, startDescriptorSender } from "./descriptor-sender.ts";

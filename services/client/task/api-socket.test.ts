@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
+import { canRefuseDescriptors, startDescriptorSender } from "#test/clients";
 import { allocPlaces, openApiSocket, type TaskPlaces, taskPlaces } from "./mod.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-socket-"));
@@ -61,4 +62,11 @@ test("a task has at most 32 connections, and closing its socket closes them", as
   expect(await text(connect(pathOf(task)))).toBe("");
   open[Symbol.dispose]();
   await Promise.all(accepted.map((socket) => once(socket, "close")));
+});
+
+test.runIf(canRefuseDescriptors())("a task cannot send descriptors, whose closing could block the agent", async () => {
+  const task = newTask("descriptors");
+  onTestFinished(orThrow(await openApiSocket(task, greet))[Symbol.dispose]);
+  const { outcome } = await startDescriptorSender(task.secrets, "connect", "api.sock", "GET");
+  expect(await outcome).toBe("refused");
 });

@@ -4,6 +4,7 @@ import { createServer, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { err, ok, type Result, shortId } from "#core/base";
 import { pinInside, systemFailure } from "#client/confined";
+import { refuseDescriptors } from "#client/process";
 import type { TaskPlaces } from "./directory.ts";
 import type { Scope } from "./interpolate.ts";
 
@@ -56,7 +57,11 @@ export async function openTaskSocket(
   };
   // The socket is writable for all users, because a container image may run as any user. The folders above the socket
   // restrict access to it.
-  const placed = placeSocket(places, name, (path) => server.listen({ path, writableAll: true }).unref().listening);
+  const placed = placeSocket(places, name, (path) => {
+    server.listen({ path, writableAll: true }).unref();
+    if (server.listening) refuseDescriptors(server);
+    return server.listening;
+  });
   if (placed.ok && placed.value) return ok({ [Symbol.dispose]: close });
   const reason = placed.ok ? systemFailure("listen on", name, await failed) : placed;
   close();

@@ -1,8 +1,12 @@
-import { expect, test } from "vitest";
-import { err, type Logger } from "#core/base";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { err, type Logger, ok } from "#core/base";
 import { systemClock, systemTimers } from "#cli/platform";
 import { AdmissionQueue, Encoder, type MeshSnapshot } from "#integrations/envoy";
 import type { SourceObserver } from "#mesh/source";
+import { canRefuseDescriptors, startDescriptorSender } from "#test/clients";
 import { WorkloadProxy } from "./proxy.ts";
 
 const logger: Logger = { log: () => undefined, child: () => logger };
@@ -49,4 +53,27 @@ test("a changed endpoint is encoded once for all proxies of a node, and none is 
   for (const observer of observers) observer.changed(gatewayWith(81));
   expect([ports.encoder.encoded - before, proxies.some(({ hasAccepted }) => hasAccepted)]).toEqual([1, false]);
   for (const proxy of proxies) proxy[Symbol.dispose]();
+});
+
+test.runIf(canRefuseDescriptors())("the admin interface cannot send descriptors", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-proxy-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const nothing = { [Symbol.dispose]: () => undefined };
+  const arrivals = new AdmissionQueue(systemTimers);
+  using proxy = new WorkloadProxy(
+    {
+      proxy: { kind: "mesh-gateway", id: "g", service: "g", bindAddress: "", port: 0, gatewayService: "g" },
+      adsSocket: "",
+      adminSocket: "",
+      adminBind: undefined,
+      pinAdmin: () => ok({ ...nothing, path: join(folder, "admin.sock") }),
+      changed: () => undefined,
+    },
+    { watch: () => nothing },
+    { encoder: new Encoder(), arrivals, clock: systemClock, timers: systemTimers, logger },
+  );
+  const ask = () => proxy.ask((admin) => admin.call("/ready"));
+  expect(await ask()).toMatchObject({ failure: { code: "unavailable" } });
+  const { outcome } = await startDescriptorSender(folder, "listen", "admin.sock", "HTTP/1.0 200 OK\r\n\r\nLIVE");
+  expect([await ask(), await outcome]).toEqual([ok("LIVE"), "refused"]);
 });

@@ -9,6 +9,7 @@ import {
   type Timers,
 } from "#core/base";
 import { metricsPlaceOf, type ProxyDefinition } from "#core/mesh";
+import { connectToTask } from "#client/process";
 import {
   type AdmissionQueue,
   AdsServer,
@@ -147,7 +148,7 @@ export class WorkloadProxy implements Disposable {
     if (!pinned.ok) return pinned;
     using socket = pinned.value;
     try {
-      return await use(new EnvoyAdmin({ socketPath: socket.path }, ADMIN_BYTES_MAX));
+      return await use(new EnvoyAdmin({ createConnection: () => connectToTask(socket.path) }, ADMIN_BYTES_MAX));
     } catch (thrown) {
       // Reading a malformed answer may throw. The job chooses the program that answers, so that must not crash the
       // agent.

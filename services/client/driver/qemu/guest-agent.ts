@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { createConnection, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pinInside } from "#client/confined";
+import { connectToTask } from "#client/process";
 import { GUEST_AGENT_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 30_000;
@@ -101,7 +102,7 @@ export class GuestAgent {
     const pinned = pinInside(`/proc/${this.#pid}/cwd/`, GUEST_AGENT_SOCKET);
     if (!pinned.ok) throw new Error("it has no socket for a guest agent; set guest_agent = true in the task's config");
     using file = pinned.value;
-    const socket = createConnection(file.path);
+    const socket = connectToTask(file.path);
     socket.on("timeout", () => this.#waiting.size === 0 && this.#hangUp("")).setTimeout(IDLE_MS);
     socket.write(RESET);
     const lost = (): void => {

@@ -1,5 +1,5 @@
-import { createConnection } from "node:net";
 import { pinInside } from "#client/confined";
+import { connectToTask } from "#client/process";
 import { MONITOR_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 5_000;
@@ -15,7 +15,7 @@ export async function pressPowerButton(pid: number): Promise<boolean> {
   const pinned = pinInside(`/proc/${pid}/cwd/`, MONITOR_SOCKET);
   if (!pinned.ok) return false;
   using file = pinned.value;
-  const socket = createConnection({ path: file.path, signal: AbortSignal.timeout(ANSWER_MS) });
+  const socket = connectToTask(file.path, { signal: AbortSignal.timeout(ANSWER_MS) });
   socket.write("system_powerdown\n");
   let answer = "";
   try {
