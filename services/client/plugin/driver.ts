@@ -264,6 +264,8 @@ export class PluginDriver implements Driver, PluginRole {
     const run = new PluginRun(runId, record, { plugin: this.#plugin, records: this.#records, attached });
     this.#runs.set(runId, { run, meter });
     this.#byTaskId.set(record.taskId, run);
+    const kill = (): void => run.stop("SIGKILL", 0);
+    this.#context.supervisor.outsideRuns.set(runId, { cgroup: record.cgroup, noticed: run.notice, kill });
     return run;
   }
 
@@ -273,6 +275,7 @@ export class PluginDriver implements Driver, PluginRole {
     // A start that is under way discards its own run, once it has the handle that is needed for that.
     if (run === undefined || this.#starts.has(runId)) return;
     this.#runs.delete(runId);
+    this.#context.supervisor.outsideRuns.delete(runId);
     this.#byTaskId.delete(run.record.taskId);
     const discarded = run.discard();
     if (run.record.handle === undefined) return discarded;

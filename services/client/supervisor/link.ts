@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
-import { PipeGuard } from "./pipe-guard.ts";
+import { type OutsideRun, PipeGuard } from "./pipe-guard.ts";
 import {
   isPrivate,
   readNumber,
@@ -104,6 +104,11 @@ export class SupervisorLink {
     this.#places = supervisorPlaces(options.directory);
     const notify = (runId: string, message: string) => this.#listeners.get(runId)?.noticed?.(message);
     this.#guard = new PipeGuard(this.#places.runs, options.logger, notify);
+  }
+
+  /** Drivers enter the runs that they start without the supervisor, because these can lock its pipes too. */
+  get outsideRuns(): Map<string, OutsideRun> {
+    return this.#guard.outsideRuns;
   }
 
   /** Whether there are any runs. This does not start a supervisor. */

@@ -30,32 +30,58 @@ export function lockWaitOf(pid: number): LockWait | undefined {
   if (thread === undefined) return undefined;
   const switches = /^voluntary_ctxt_switches:\s*(\d+)/m.exec(read(thread, "status"))?.[1];
   const descriptor = Number(read(thread, "syscall").split(" ")[1]);
-  return { id: `${thread}/${switches}`, path: attempt(() => readlinkSync(`/proc/${thread}/fd/${descriptor}`)) ?? "" };
+  return { id: `${thread}/${switches}`, path: pathOf(thread, descriptor) };
 }
 
-/**
- * Returns the members of `sets` that sleep in splice(2) or sendfile(2). The arguments of the call are ignored, because
- * another thread may have replaced these descriptors since.
- */
-export async function findSplicers(sets: readonly ProcessSet[]): Promise<ProcessIdentity[]> {
-  const found = new Set<number>();
+/** A thread that sleeps in splice(2) or sendfile(2). Its id serves to signal its process, even if the first thread has ended. */
+export interface Splicer extends ProcessIdentity {
+  readonly process: number;
+  readonly group: number | undefined;
+  /** The files that the arguments of the call name now. Another thread may have replaced these descriptors since. */
+  readonly paths: readonly string[];
+  /** The content of /proc/PID/cgroup. */
+  readonly cgroups: string;
+}
+
+/** Searches the processes `pids`, or the whole machine. */
+export async function findSplicers(pids: Iterable<number> = numbersIn("/proc")): Promise<Splicer[]> {
+  const found: Splicer[] = [];
   let count = 0;
-  for (const pid of membersOf(sets))
+  for (const pid of pids)
     for (const thread of numbersIn(`/proc/${pid}/task`)) {
-      if (SPLICING?.includes(Number.parseInt(read(thread, "syscall"), 10))) found.add(thread);
       if (++count % THREADS_PER_TURN === 0) await nextIteration();
+      const [call = "", first, , third] = read(thread, "syscall").split(" ");
+      const identity = SPLICING?.includes(Number(call)) && identify(thread);
+      if (!identity) continue;
+      const paths = [pathOf(thread, Number(first)), pathOf(thread, Number(third))];
+      found.push({ ...identity, process: pid, group: processStat(pid)?.group, paths, cgroups: read(thread, "cgroup") });
     }
-  // The id of a thread serves to signal its process, even if the first thread of that process has ended.
-  return [...found].flatMap((thread) => identify(thread) ?? []);
+  return found;
 }
 
-function* membersOf(sets: readonly ProcessSet[]): Generator<number> {
+export function descendsFrom(pid: number, ancestor: number): boolean {
+  let parent = processStat(pid)?.parent;
+  while (parent && parent !== ancestor) parent = processStat(parent)?.parent;
+  return parent === ancestor;
+}
+
+/** Returns a test for the members of `set`, which does not have to search all processes as `membersOf` does. */
+export function membershipOf(set: ProcessSet | undefined): (splicer: Splicer) => boolean {
+  if (set?.kind === "cgroup") return ({ cgroups }) => cgroups.includes(set.cgroup);
+  return ({ group }) => set !== undefined && group === set.first.pid && hasGroup(set.first, set.member);
+}
+
+export function* membersOf(sets: readonly ProcessSet[]): Generator<number> {
   const groups = new Set<number | undefined>();
   for (const set of sets) {
     if (set.kind === "cgroup") yield* cgroupMembers(set.cgroup);
     else if (hasGroup(set.first, set.member)) groups.add(set.first.pid);
   }
   if (groups.size > 0) yield* numbersIn("/proc").filter((pid) => groups.has(processStat(pid)?.group));
+}
+
+function pathOf(thread: number, descriptor: number): string {
+  return attempt(() => readlinkSync(`/proc/${thread}/fd/${descriptor}`)) ?? "";
 }
 
 function numbersIn(folder: string): number[] {

@@ -1,9 +1,17 @@
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { failureOf, type Logger } from "#core/base";
 import { type ProcessIdentity, sendSignal } from "#client/process";
-import { findSplicers, type LockWait, lockWaitOf } from "./lock-waits.ts";
+import {
+  descendsFrom,
+  findSplicers,
+  type LockWait,
+  lockWaitOf,
+  membersOf,
+  membershipOf,
+  type Splicer,
+} from "./lock-waits.ts";
 import { recordedRuns, runOfPipe } from "./places.ts";
 import { recordedProcesses } from "./run.ts";
 import { killProcesses } from "./watchdog.ts";
@@ -17,16 +25,31 @@ const SUSPEND_MS = 5;
  */
 const BLOCKS_MAX = 25;
 const RECENT_LOOKS = 100;
+/** A wait that outlasts this many looks is logged, and the costly search for its cause is then repeated only that often. */
+const STUCK_LOOKS = 30;
 const WARNED_MAX = 1000;
 
-const CAUSE = "its output pipe was locked by a waiting splice or sendfile call, which holds up all tasks of the node";
+const CAUSE =
+  "an output pipe that it uses was locked by a waiting splice or sendfile call, which holds up all tasks of the node";
 const ADVICE = "make the program use write for its output, or pipe the output through `dd bs=64k`";
+const STUCK_ADVICE =
+  "find the holder with `grep -lE 'splice|sendfile' /proc/*/task/*/stack` and end it, " +
+  "or stop the allocation that owns the pipe";
+
+/** A run whose processes a container daemon or a plugin has started. */
+export interface OutsideRun {
+  /** A part of the path of its control group that no other group has. */
+  readonly cgroup: string | undefined;
+  noticed(message: string): void;
+  kill(): void;
+}
 
 /**
  * Frees a supervisor that waits for the kernel's lock of a task's pipe. A task holds that lock for as long as it waits in
  * splice(2) for a socket. Neither O_NONBLOCK nor SIGKILL ends the supervisor's wait, so the agent must act on the task.
  */
 export class PipeGuard {
+  readonly outsideRuns = new Map<string, OutsideRun>();
   readonly #runs: string;
   readonly #logger: Logger;
   readonly #notify: (runId: string, message: string) => void;
@@ -55,12 +78,15 @@ export class PipeGuard {
 
   async #follow(pid: number): Promise<void> {
     let previous: LockWait | undefined;
+    let age = 0;
     // This check needs no file descriptor, so the watch does not end when the agent runs out of them.
     while (!this.#isClosed && existsSync(`/proc/${pid}`)) {
       this.#looks++;
       const wait = lockWaitOf(pid);
-      if (wait)
-        await this.#free(pid, wait, wait.id === previous?.id).catch((error: unknown) =>
+      age = wait && wait.id === previous?.id ? age + 1 : 0;
+      if (wait && age === STUCK_LOOKS) this.#reportStuck(wait);
+      if (wait && (age < STUCK_LOOKS || age % STUCK_LOOKS === 0))
+        await this.#free(pid, wait, age).catch((error: unknown) =>
           this.#logger.log("debug", `the holder of a pipe's lock cannot be found: ${failureOf(error).message}`),
         );
       previous = wait;
@@ -68,18 +94,59 @@ export class PipeGuard {
     }
   }
 
-  async #free(pid: number, wait: LockWait, isLasting: boolean): Promise<void> {
+  /** The search widens with `age`, the number of looks that the wait has outlasted, so that it rarely disturbs others. */
+  async #free(pid: number, wait: LockWait, age: number): Promise<void> {
     const owner = runOfPipe(wait.path);
-    // If the wait lasts, the pipe is not known, or its owner has passed it to another task.
-    const suspects = isLasting ? recordedRuns(this.#runs) : owner === undefined ? [] : [owner];
-    const splicers = await findSplicers(suspects.flatMap((runId) => recordedProcesses(this.#runs, runId) ?? []));
+    const own = owner === undefined ? undefined : recordedProcesses(this.#runs, owner);
+    const { splicers, holder } =
+      age === 0
+        ? { splicers: await findSplicers(membersOf(own ? [own] : [])), holder: owner }
+        : await this.#searchMachine(wait, age > 1);
     // Every write holds the lock for a moment, which is nobody's fault.
     if (splicers.length === 0 || lockWaitOf(pid)?.id !== wait.id) return;
     interrupt(splicers);
-    if (owner !== undefined) return this.#blame(owner);
+    // If the holder is not known, the owner answers for having passed its pipe on.
+    if (owner !== undefined) return this.#blame(holder ?? owner);
     this.#logger.log("warn", "the supervisor could not open or close a locked pipe; interrupted the possible holders", {
       threads: splicers.map((splicer) => splicer.pid).join(","),
     });
+  }
+
+  /** Finds the threads that visibly use the pipe. If there are none, or `isThorough`, every task is a suspect too. */
+  async #searchMachine(
+    wait: LockWait,
+    isThorough: boolean,
+  ): Promise<{ splicers: Splicer[]; holder: string | undefined }> {
+    const all = (await findSplicers()).filter(
+      (splicer) => splicer.process !== process.pid && !this.#watched.has(splicer.process),
+    );
+    const runs = this.#runsOf(all);
+    const folder = `${existsSync(this.#runs) ? realpathSync(this.#runs) : this.#runs}/`;
+    const isPipe = (path: string): boolean => (wait.path === "" ? path.startsWith(folder) : path === wait.path);
+    const isVisible = ({ paths }: Splicer): boolean => paths.some(isPipe);
+    const visible = all.filter(isVisible);
+    const holder = visible.map((splicer) => runs.get(splicer)).find(Boolean);
+    if (visible.length > 0 && !isThorough) return { splicers: visible, holder };
+    // Sessions and the tasks of plugins may have no control group, but they descend from the agent.
+    const isOurs = (splicer: Splicer): boolean => runs.has(splicer) || descendsFrom(splicer.process, process.pid);
+    return { splicers: all.filter((splicer) => isVisible(splicer) || isOurs(splicer)), holder };
+  }
+
+  #runsOf(splicers: readonly Splicer[]): Map<Splicer, string> {
+    const runs = new Map<Splicer, string>();
+    for (const runId of recordedRuns(this.#runs))
+      for (const splicer of splicers.filter(membershipOf(recordedProcesses(this.#runs, runId))))
+        runs.set(splicer, runId);
+    for (const [runId, { cgroup }] of this.outsideRuns)
+      for (const splicer of splicers) if (cgroup && splicer.cgroups.includes(cgroup)) runs.set(splicer, runId);
+    return runs;
+  }
+
+  #reportStuck({ path }: LockWait): void {
+    const owner = runOfPipe(path);
+    const pipe = owner === undefined ? "an output pipe that it opens or closes" : `the output pipe of run ${owner}`;
+    const message = `the supervisor serves no task and cannot be freed, because an unknown process has locked ${pipe}`;
+    this.#logger.log("error", message, { hint: STUCK_ADVICE });
   }
 
   #blame(runId: string): void {
@@ -97,14 +164,19 @@ export class PipeGuard {
     const worst = blamed.reduce((left, right) => (count(right) > count(left) ? right : left));
     this.#blocks = this.#blocks.filter(({ runId }) => runId !== worst);
     const processes = recordedProcesses(this.#runs, worst);
-    if (processes === undefined) return;
+    const outside = this.outsideRuns.get(worst);
+    if (processes === undefined && outside === undefined) return;
     this.#report(worst, "the task was killed after repeated interruptions");
-    killProcesses(processes);
+    outside?.kill();
+    if (processes) killProcesses(processes);
   }
 
   #report(runId: string, action: string): void {
     this.#logger.log("warn", `${action}, because ${CAUSE}`, { run: runId, hint: ADVICE });
-    this.#notify(runId, `${action}, because ${CAUSE}; ${ADVICE}`);
+    const message = `${action}, because ${CAUSE}; ${ADVICE}`;
+    const outside = this.outsideRuns.get(runId);
+    if (outside) outside.noticed(message);
+    else this.#notify(runId, message);
   }
 }
 

@@ -1,11 +1,12 @@
 /** These tests run tasks that wait in splice(2), and so hold the kernel's lock of their output pipe. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterEach, beforeEach, test as anywhere, expect } from "vitest";
-import { type ProcessIdentity, sendToGroup } from "#client/process";
+import { afterEach, beforeEach, test as anywhere, expect, onTestFinished } from "vitest";
+import { canCreateCgroups, createCgroup, removeCgroup } from "#client/cgroup";
+import { identify, isSame, type ProcessIdentity, processStat, sendSignal, sendToGroup } from "#client/process";
 import { type RunExit, SupervisorLink } from "#client/supervisor";
 import { eventually, MemoryLogger, realTimers } from "#test/clients";
 
@@ -62,6 +63,22 @@ async function start(runId: string, program: string): Promise<void> {
   shells.push(started.value.shell as ProcessIdentity);
 }
 
+/** Starts a process that neither the supervisor nor the agent has as a descendant, as a container daemon does. */
+function startOutside(program: string): ProcessIdentity {
+  const script = 'python3 -c "$0" >/dev/null 2>&1 & echo $!';
+  const pid = Number(execFileSync("sh", ["-c", script, PRELUDE + program], { cwd: directory }));
+  const started = identify(pid) as ProcessIdentity;
+  onTestFinished(() => void sendSignal(started, 9));
+  return started;
+}
+
+const openPipe = () => `pipe = os.open("${link.pipesOf("owner").stdout}", os.O_RDWR)\n`;
+/** The call keeps the lock, although its descriptor no longer shows the pipe. */
+const lockSecretly = () => `${openPipe()}lock(pipe); os.close(pipe); open("hidden", "w"); time.sleep(100)`;
+const hidden = () => eventually("the descriptor is closed", () => existsSync(join(directory, "hidden")));
+const lockRepeatedly = () => `${openPipe()}signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT]); lock(pipe)
+while True: b.send(b'x' * 100); signal.sigtimedwait([signal.SIGCONT], 0.5)`;
+
 async function expectOthersToWork(): Promise<void> {
   await start("other", 'print("x" * 199999)');
   expect(await exitOf("other")).toEqual({ code: 0, signal: 0 });
@@ -95,6 +112,60 @@ test("a run ends although another task holds the lock of its pipe", async () => 
   await locked();
   await link.signal("owner", 15);
   await exitOf("owner");
+});
+
+test.for(["openly", "secretly"])("a container that %s locks another task's pipe is found", async (how, { skip }) => {
+  if (!canCreateCgroups()) skip();
+  await start("owner", "time.sleep(100)");
+  await start("innocent", 'signal.signal(signal.SIGCONT, lambda *_: open("suspended", "w")); relay(os.pipe()[1])');
+  const cgroup = `/${basename(directory)}`;
+  const folder = createCgroup(cgroup);
+  if (!folder.ok) throw new Error(folder.failure.message);
+  onTestFinished(async () => void (await removeCgroup(cgroup)));
+  const holder = startOutside(how === "openly" ? lockRepeatedly() : lockSecretly());
+  writeFileSync(join(folder.value, "cgroup.procs"), String(holder.pid));
+  const noticed = (message: string) => notices.push(`holder: ${message}`);
+  link.outsideRuns.set("holder", { cgroup, noticed, kill: () => sendSignal(holder, 9) });
+  if (how === "openly") {
+    await eventually("the holder is killed", () => !isSame(holder));
+    expect(notices.at(-1)).toMatch(/^holder: .* killed/);
+    expect(existsSync(join(directory, "suspended"))).toBe(false);
+  } else await hidden();
+  await link.signal("owner", 15);
+  expect(await exitOf("owner")).toEqual({ code: 143, signal: 15 });
+  expect(exits.has("innocent")).toBe(false);
+});
+
+test("a command that the agent has started cannot hide that it holds a lock", async () => {
+  await start("owner", "time.sleep(100)");
+  const session = spawn("python3", ["-c", PRELUDE + lockSecretly()], { cwd: directory, stdio: "ignore" });
+  onTestFinished(() => void session.kill("SIGKILL"));
+  await hidden();
+  await link.signal("owner", 15);
+  await exitOf("owner");
+});
+
+test("a holder of no known task is not killed, and the driver of the pipe's owner ends that task", async () => {
+  await start("owner", "time.sleep(100)");
+  let isKilled = false;
+  link.outsideRuns.set("owner", { cgroup: undefined, noticed: () => undefined, kill: () => (isKilled = true) });
+  const holder = startOutside(lockRepeatedly());
+  await eventually("the owner is killed", () => isKilled);
+  await expectOthersToWork();
+  expect(isSame(holder)).toBe(true);
+});
+
+test("the log names the owner of a pipe whose holder cannot be found", async () => {
+  await start("owner", "time.sleep(100)");
+  // The supervisor is paused, so that it finds output to read only after the pipe has been locked.
+  const supervisor = processStat(shells[0]?.pid as number)?.parent as number;
+  process.kill(supervisor, "SIGSTOP");
+  writeFileSync(link.pipesOf("owner").stdout, "x");
+  startOutside(lockSecretly());
+  await hidden();
+  process.kill(supervisor, "SIGCONT");
+  const line = await eventually("the message", () => logger.lines.find((line) => line.includes("cannot be freed")));
+  expect(line).toContain("run owner");
 });
 
 test("a new agent and a new supervisor take over a locked pipe", async () => {

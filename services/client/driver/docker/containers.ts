@@ -133,6 +133,7 @@ export class Containers {
   release(runId: string): Promise<Result<void>> {
     this.#runs.get(runId)?.detach();
     this.#runs.delete(runId);
+    this.#setup.context.supervisor.outsideRuns.delete(runId);
     const removal = this.#removeTask(runId).finally(() => this.#removals.delete(removal));
     this.#removals.add(removal);
     return removal;
@@ -253,6 +254,11 @@ export class Containers {
     const run = new ContainerRun(record, { daemon: this.#daemon, watcher, save });
     this.#runs.get(runId)?.detach();
     this.#runs.set(runId, run);
+    this.#setup.context.supervisor.outsideRuns.set(runId, {
+      cgroup: record.containerId,
+      noticed: (message) => watcher.noticed(message),
+      kill: () => void run.signal("SIGKILL"),
+    });
     await run.watch(seen);
   }
 
