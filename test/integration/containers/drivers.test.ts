@@ -59,6 +59,24 @@ withBoth("%s knows that a container has exited before the daemon has said so", a
   expect(await task.ended()).toMatchObject({ code: 3 });
 });
 
+withBoth("%s kills a container whose first process waits for a pipe that its child has locked", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  // The cat of busybox waits in sendfile(2) for the silent socket.
+  const task = rig.task(
+    `mkfifo /pipe; exec 7<>/pipe; nc -l -p 7000 -e sh -c 'exec cat >&7' &
+    until sleep 0.1; nc 127.0.0.1 7000 -e sleep 900; do :; done &
+    while sleep 0.1; do echo >&7; done`,
+    { network_mode: "none" },
+  );
+  const started = await task.attempt();
+  assert(started.ok);
+  await until("the shell waits for the lock", () =>
+    readFileSync(`/proc/${started.pid}/wchan`, "utf8").includes("pipe_write"),
+  );
+  await rig.driver.signal(task.request.runId, "SIGKILL");
+  expect(await task.ended()).toMatchObject({ code: 137 });
+});
+
 withBoth("%s applies the settings and limits of a task", async (kind) => {
   using rig = new DriverRig(daemonOf(kind));
   const script = `pwd; id -u; hostname; ulimit -n; grep CapBnd /proc/self/status; strings /proc/1/environ | grep dotted

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { addAbortSignal, type Duplex, PassThrough } from "node:stream";
 import type Docker from "dockerode";
@@ -93,6 +93,11 @@ function killInside(containerId: string, pid: number): void {
   const target = identify(pid);
   if (target === undefined || !cgroupsOf(pid).includes(containerId)) return;
   if (!sendToGroup(target, SIGKILL).ok) sendSignal(target, SIGKILL);
+}
+
+export function killAllInside(containerId: string): void {
+  const pids = existsSync("/proc") ? readdirSync("/proc").map(Number).filter(Boolean) : [];
+  for (const pid of pids) killInside(containerId, pid);
 }
 
 function cgroupsOf(pid: number): string {

@@ -4,9 +4,17 @@ import { err, ok, type Result } from "#core/base";
 import type { Exit } from "#core/runner";
 import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } from "#client/driver/contract";
 import { RotatingLog } from "#client/log";
-import { bootId, identify, isSame, type ProcessIdentity, type ProcessSet, signalNumber } from "#client/process";
+import {
+  bootId,
+  identify,
+  isSame,
+  type ProcessIdentity,
+  type ProcessSet,
+  processStat,
+  signalNumber,
+} from "#client/process";
 import { type Daemon, daemonFailure } from "./daemon.ts";
-import { execIn } from "./exec.ts";
+import { execIn, killAllInside } from "./exec.ts";
 import { framedMessages, terminalMessages } from "./frames.ts";
 import { hasLoggedOomKill } from "./kernel-log.ts";
 import { LogCopy } from "./log-copy.ts";
@@ -81,11 +89,26 @@ export class ContainerRun {
 
   async signal(signal: string): Promise<Result<void>> {
     if (signalNumber(signal) === undefined) return err("invalid", `failed to parse signal: unknown signal "${signal}"`);
+    if (signal === "SIGKILL" && !this.#owesKill) this.#killRest().catch(() => undefined);
     // The runner sends SIGKILL only once, so remember it. If the daemon is down now, `#awaitExit` sends it again.
     this.#owesKill ||= signal === "SIGKILL";
     const sent = await this.#parts.daemon.kill(this.#record.containerId, signal);
     if (sent.ok) return ok(undefined);
     return sent.failure.code === "conflict" ? err("not_found", "the container has ended") : sent;
+  }
+
+  /**
+   * The daemon kills only the first process, and the others end with it. It cannot end, however, while it waits for the
+   * lock of a pipe that one of them holds.
+   */
+  async #killRest(): Promise<void> {
+    const { signal } = this.#following;
+    while (!signal.aborted) {
+      await this.#parts.daemon.pause(RETRY_MS, signal);
+      // A process whose first thread has ended is still listed while another thread waits.
+      const isLeft = this.#process !== undefined && processStat(this.#process.pid) !== undefined;
+      if (isLeft && !signal.aborted) killAllInside(this.#record.containerId);
+    }
   }
 
   async usage(): Promise<Result<TaskUsage>> {
