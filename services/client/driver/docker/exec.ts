@@ -96,6 +96,8 @@ function killInside(containerId: string, pid: number): void {
 }
 
 export function killAllInside(containerId: string): void {
+  // A short or empty id would match the control groups of other processes.
+  if (!/^[\da-f]{64}$/.test(containerId)) return;
   const pids = existsSync("/proc") ? readdirSync("/proc").map(Number).filter(Boolean) : [];
   for (const pid of pids) killInside(containerId, pid);
 }
