@@ -50,6 +50,7 @@ export class Allocations {
   readonly #waiting = new Map<string, AllocRunner[]>();
   /** The finished allocations with the time when they ended, oldest first. */
   readonly #ended = new Map<string, number>();
+  readonly #awaitingList: AllocRunner[] = [];
   readonly #destroying = new Set<string>();
   /** Allocations whose tasks may have ended unnoticed: under an earlier agent, or while the supervisor was stalled. */
   readonly #unsure = new Set<string>();
@@ -143,7 +144,9 @@ export class Allocations {
     }
     const unfinished = this.size - this.#ended.size;
     if (unfinished > 0) this.#logger.log("info", "taking over the allocations of an earlier agent", { unfinished });
-    for (const runner of fresh) this.#begin(runner);
+    for (const runner of fresh)
+      if (runner.isWanted && this.#predecessors.needsList(runner.allocation)) this.#awaitingList.push(runner);
+      else this.#begin(runner);
     stopEarlierNode(this.all, this.#options.environment);
     for (const allocId of ended) this.#options.store.remove(allocId);
     // Batches wait for this cleanup. The servers may send an abandoned allocation again, and its hooks must not run
@@ -208,6 +211,7 @@ export class Allocations {
       endMs = clock.monotonicMs() + SLICE_MS;
     }
     if (this.#isDetached) return;
+    for (const runner of this.#awaitingList.splice(0)) if (!runner.isStopping) this.#begin(runner);
     this.#releaseReports();
     for (const allocation of batch.changed)
       if (batch.isFull || allocation.clientStatus === "unknown")

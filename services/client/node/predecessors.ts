@@ -33,6 +33,14 @@ export class Predecessors {
     return successors.find((each) => (each.isStopping || each.isDone) && this.#hasData(each)) ?? named;
   }
 
+  /** Whether only the servers' list can show that an allocation descends from another one on this node. */
+  needsList({ id, namespace, name, previousAllocation }: Allocation): boolean {
+    if (previousAllocation === "" || this.#runners.get(previousAllocation)?.hasBegun) return false;
+    return [...this.#runners.values()].some(
+      ({ allocation: other }) => other.id !== id && other.namespace === namespace && other.name === name,
+    );
+  }
+
   /** A predecessor that was stopped before it began has never received the data. */
   #lastBegunBefore({ previousAllocation }: Allocation): AllocRunner | undefined {
     const previous = this.#nearest(previousAllocation);

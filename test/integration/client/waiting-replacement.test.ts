@@ -90,15 +90,22 @@ test("garbage collection spares a sticky disk until the servers release it", asy
   expect(client.allocations.endedIds).toEqual([plain.id]);
 });
 
-test("the data of a sticky disk passes over a replacement that was lost before the node received it", async () => {
-  const stopped = { desiredStatus: "stop", clientStatus: "lost" } as const;
-  const third = allocationOf(newId(3), reader, { previousAllocation: second.id, ...stopped });
-  const fourth = allocationOf(newId(4), reader, { previousAllocation: third.id });
-  servers.place({ ...second, ...stopped }, third);
-  servers.place(fourth);
-  await eventually("the fourth has arrived", () => client.allocations.get(fourth.id));
-  expect(await dataSeenBy(fourth)).toBe("kept\n");
-});
+test.each([false, true])(
+  "the data passes over a replacement that the node never got (restart: %s)",
+  async (restarts) => {
+    const stopped = { desiredStatus: "stop", clientStatus: "lost" } as const;
+    const third = allocationOf(newId(3), reader, { previousAllocation: second.id, ...stopped });
+    const fourth = allocationOf(newId(4), reader, { previousAllocation: third.id });
+    servers.place({ ...second, ...stopped }, third);
+    servers.place(fourth);
+    await eventually("the fourth has arrived", () => client.allocations.get(fourth.id));
+    if (restarts) {
+      await client.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
+      client = await startClient({ config, link: servers });
+    }
+    expect(await dataSeenBy(fourth)).toBe("kept\n");
+  },
+);
 
 test.each(["EMFILE", "EROFS"])("the data of a sticky disk is moved after a passing %s", async (code) => {
   const { renameSync } = fs;
