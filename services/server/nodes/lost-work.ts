@@ -109,5 +109,7 @@ function isInterrupted(store: Store, { id, clientStatus, details }: AllocationRe
 /** Whether a node reports the failure of a remaining task before it has learned that the servers completed the work. */
 function hasFailedAfterCompletion(store: Store, { id, clientStatus }: AllocationReport): boolean {
   const slot = clientStatus === "failed" ? store.allocations.slotOf(id) : undefined;
-  return slot !== undefined && store.controlAt(slot).desiredDescription === stopReasons.finished;
+  if (slot === undefined) return false;
+  const isComplete = store.allocations.clientAt(slot) === "complete" && isBatchJob(store.allocations.jobAt(slot));
+  return isComplete || store.controlAt(slot).desiredDescription === stopReasons.finished;
 }
