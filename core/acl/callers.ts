@@ -1,5 +1,5 @@
 import { orThrow } from "#core/base";
-import { familyId, mayRunTasks } from "#core/keyring";
+import { familyId, mayUseAnyIdentity } from "#core/keyring";
 import type { AclPolicy, Node, StoredAclToken } from "#core/model";
 import type { Store } from "#core/store";
 import { type Caller, unknownCaller } from "./caller.ts";
@@ -68,7 +68,7 @@ export class Callers {
 
   ofNode(store: Store, { id, name }: Node): Caller {
     const { allocations, nodes } = store;
-    const slots = allocations.ofNode(nodes.slotOf(id)).filter((slot) => mayRunTasks(store, slot));
+    const slots = allocations.ofNode(nodes.slotOf(id)).filter((slot) => mayUseAnyIdentity(store, slot));
     const namespaces = [...new Set(slots.map((slot) => allocations.jobAt(slot).namespace))].sort();
     const permissions = new Permissions(this.#combine(store, []).grants, namespaces.join(), { namespaces, paths: [] });
     return { kind: "node", accessorId: id, name, roleNames: [], policyNames: [], permissions };

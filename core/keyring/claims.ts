@@ -61,10 +61,20 @@ export function mayUseIdentity(store: Store, slot: number, taskName: string): bo
   return task !== undefined && (mayRunTasks(store, slot) || isCleaningUp(store, slot, task));
 }
 
-/** Whether this is a poststop task that has yet to finish. Its allocation may already count as failed. */
+/** Whether the node may still read on behalf of any task of an allocation. */
+export function mayUseAnyIdentity(store: Store, slot: number): boolean {
+  const { tasks } = store.allocations.versionAt(slot).group;
+  return mayRunTasks(store, slot) || (tasks ?? []).some((task) => isCleaningUp(store, slot, task));
+}
+
+/**
+ * Whether this is a poststop task that has yet to finish. Its allocation may already count as failed. If its node was
+ * down, it may also count as lost or complete.
+ */
 function isCleaningUp(store: Store, slot: number, task: Task): boolean {
-  if (task.lifecycle?.hook !== "poststop" || store.allocations.clientAt(slot) !== "failed") return false;
-  return ownMember(readAllocation(store, slot).alloc.taskStates ?? {}, task.name)?.state !== "dead";
+  if (task.lifecycle?.hook !== "poststop") return false;
+  const state = ownMember(readAllocation(store, slot).alloc.taskStates ?? {}, task.name)?.state;
+  return state === undefined ? store.allocations.clientAt(slot) === "failed" : state !== "dead";
 }
 
 /**

@@ -8,6 +8,7 @@ export {
   holderOf,
   introductionClaims,
   introductionFault,
+  mayUseAnyIdentity,
   mayUseIdentity,
   nodeToken,
   type TokenDraft,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { identify, isSame } from "#client/process";
-import { killStrays, runLastingTask, scriptJob, SplitRegion, until } from "#test/support";
+import { type AllocRow, killStrays, runLastingTask, scriptJob, SplitRegion, until } from "#test/support";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-cut-off-"));
 let region: SplitRegion;
@@ -99,6 +99,41 @@ test("a node that was down is not ready until its stalled supervisor has reporte
   expect(status).not.toBe("ready");
   await until("the node is ready", async () => (await region.node())?.Status === "ready");
   expect(await statuses()).toEqual(["complete"]);
+});
+
+test("the poststop task of recovered work gets its identity and variables, and its failure repeats nothing", async () => {
+  const { server, client } = region;
+  const [gate, seen] = [join(folder, "go-cleaned"), join(folder, "cleaned")];
+  const task = (Name: string, script: string) => ({
+    Name,
+    Driver: "raw_exec",
+    Config: { command: "/bin/sh", args: ["-c", script] },
+    LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 },
+  });
+  const cleanup = {
+    ...task("cleanup", `cat local/value >${seen}; while [ -e ${gate} ]; do sleep 0.1; done; exit 1`),
+    Lifecycle: { Hook: "poststop" },
+    Identity: { Name: "default", Env: true },
+    Templates: [{ DestPath: "local/value", EmbeddedTmpl: '{{(nomadVar "nomad/jobs").key}}' }],
+  };
+  const Tasks = [task("main", `while [ ! -e ${gate} ]; do sleep 0.1; done`), cleanup];
+  await server.call("/v1/var/nomad/jobs", { Items: { key: "value" } });
+  await server.call("/v1/jobs", scriptJob("cleaned", "", { type: "batch", group: { Tasks } }));
+  const rows = () => server.call<AllocRow[]>("/v1/job/cleaned/allocations");
+  const becomes = (status: string) => until(status, async () => (await rows())[0]?.ClientStatus === status);
+  await becomes("running");
+
+  client.signal("SIGSTOP");
+  writeFileSync(gate, "");
+  await becomes("lost");
+  client.signal("SIGCONT");
+  await until("the task has its value", () => existsSync(seen) && readFileSync(seen, "utf8") === "value");
+  await becomes("complete");
+  rmSync(gate);
+  await until("it has failed", async () =>
+    (await rows()).some((row) => row.TaskStates?.["cleanup"]?.Events.at(-1)?.Type === "Not Restarting"),
+  );
+  expect(await rows()).toMatchObject([{ ClientStatus: "complete" }]);
 });
 
 test("a node keeps its tasks if its server comes back without its state", async () => {
