@@ -34,10 +34,19 @@ export class Predecessors {
   }
 
   /** Whether only the servers' list can show that an allocation descends from another one on this node. */
-  needsList({ id, namespace, name, previousAllocation }: Allocation): boolean {
-    if (previousAllocation === "" || this.#runners.get(previousAllocation)?.hasBegun) return false;
+  needsList({ id, namespace, jobId, previousAllocation }: Allocation): boolean {
+    let earlierId = previousAllocation;
+    for (
+      let earlier = this.#runners.get(earlierId);
+      earlier?.hasBegun === false;
+      earlier = this.#runners.get(earlierId)
+    )
+      earlierId = earlier.allocation.previousAllocation;
+    if (earlierId === "" || this.#runners.has(earlierId)) return false;
+    const isOfSameJob = (other: Allocation): boolean =>
+      other.id !== id && other.namespace === namespace && other.jobId === jobId;
     return [...this.#runners.values()].some(
-      ({ allocation: other }) => other.id !== id && other.namespace === namespace && other.name === name,
+      (runner) => isOfSameJob(runner.allocation) && (!runner.isDone || this.#hasData(runner)),
     );
   }
 

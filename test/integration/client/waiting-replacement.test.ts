@@ -95,7 +95,7 @@ test.each([false, true])(
   async (restarts) => {
     const stopped = { desiredStatus: "stop", clientStatus: "lost" } as const;
     const third = allocationOf(newId(3), reader, { previousAllocation: second.id, ...stopped });
-    const fourth = allocationOf(newId(4), reader, { previousAllocation: third.id });
+    const fourth = allocationOf(newId(4), reader, { previousAllocation: third.id, jobId: first.jobId });
     servers.place({ ...second, ...stopped }, third);
     servers.place(fourth);
     await eventually("the fourth has arrived", () => client.allocations.get(fourth.id));
