@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { addAbortSignal, type Duplex, PassThrough } from "node:stream";
+import { setImmediate } from "node:timers/promises";
 import type Docker from "dockerode";
 import { ok, type Result } from "#core/base";
 import type { ExecRequest, ExecSession } from "#client/driver/contract";
@@ -95,11 +96,14 @@ function killInside(containerId: string, pid: number): void {
   if (!sendToGroup(target, SIGKILL).ok) sendSignal(target, SIGKILL);
 }
 
-export function killAllInside(containerId: string): void {
+export async function killAllInside(containerId: string): Promise<void> {
   // A short or empty id would match the control groups of other processes.
   if (!/^[\da-f]{64}$/.test(containerId)) return;
   const pids = existsSync("/proc") ? readdirSync("/proc").map(Number).filter(Boolean) : [];
-  for (const pid of pids) killInside(containerId, pid);
+  for (const pid of pids) {
+    killInside(containerId, pid);
+    await setImmediate();
+  }
 }
 
 function cgroupsOf(pid: number): string {

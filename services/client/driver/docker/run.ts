@@ -107,7 +107,7 @@ export class ContainerRun {
       await this.#parts.daemon.pause(RETRY_MS, signal);
       // A process whose first thread has ended is still listed while another thread waits.
       const isLeft = this.#process !== undefined && processStat(this.#process.pid) !== undefined;
-      if (isLeft && !signal.aborted) killAllInside(this.#record.containerId);
+      if (isLeft && !signal.aborted) await killAllInside(this.#record.containerId);
     }
   }
 
