@@ -55,7 +55,7 @@ export function workloadToken(
   return ok({ claims, ttlMs: identity.ttlNs / 1e6, createIndex: allocations.columns.createIndex.get(slot) });
 }
 
-/** Whether a task's identity is still valid. It ends with the allocation, even if its token never expires. */
+/** Whether a task's identity is still valid. Whatever its token says, it ends with the allocation or its cleanup. */
 export function mayUseIdentity(store: Store, slot: number, taskName: string): boolean {
   const task = store.allocations.versionAt(slot).group.tasks?.find(({ name }) => name === taskName);
   return task !== undefined && (mayRunTasks(store, slot) || isCleaningUp(store, slot, task));

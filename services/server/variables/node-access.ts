@@ -3,7 +3,7 @@ import { mayUseAnyIdentity } from "#core/keyring";
 import type { Store } from "#core/store";
 
 /**
- * Lets a node read only in the namespaces of its unfinished allocations. `credentials` is undefined if the caller is
+ * Lets a node read only in the namespaces of tasks that it may still run. `credentials` is undefined if the caller is
  * not a node, and then the check passes.
  */
 export function checkNodeAccess(store: Store, credentials: string | undefined, namespace: string): Result<void> {
