@@ -302,6 +302,10 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     await until("the sidecars register again", async () => {
       const known = await services();
       return ids.every((id) => known[`${id}-sidecar-proxy`] !== undefined);
+    }).catch((error: Error) => {
+      throw new Error(
+        [error.message, ...ids.map((id) => `${id}:\n${world.sidecarOf(id).output.slice(-1000)}`)].join("\n"),
+      );
     });
     expect(Object.keys(await services())).not.toContain("web-1");
     for (const id of ids) await world.register(id);
