@@ -98,3 +98,17 @@ test("an error names the agent that does not answer, and not the relay", async (
   });
   shared.close();
 });
+
+test("a quick restart of the agent does not look like the removal of a service", async () => {
+  agent.removeAllListeners("request").on("request", ({ url = "", socket }, answer) => {
+    if (url.includes("wait=")) socket.destroy();
+    else answer.writeHead(404).end();
+  });
+  const one = client("a");
+  const query = { hash: "abc", wait: "30000ms" };
+  expect(await one.send({ method: "GET", path: "/agent/service/web", query })).toMatchObject({
+    value: { status: 502 },
+  });
+  expect(await one.send(waiting("missing"))).toMatchObject({ value: { status: 404 } });
+  one.close();
+});

@@ -124,7 +124,17 @@ export class Relay {
       const answer = await attempt(this.#blocking, request).finally(() => this.#blockingCount--);
       if (answer !== "refused") return answer;
     }
-    return this.#sendWithRetries(this.#reads, withoutWait(request));
+    return this.#poll(request);
+  }
+
+  /**
+   * Without a lasting connection, the agent can restart unnoticed. If a service has disappeared, its watcher must
+   * therefore see an outage, or it would take the service for deregistered. Only a query for a known service has a hash.
+   */
+  async #poll(request: RelayedRequest): Promise<RelayedAnswer> {
+    const answer = await this.#sendWithRetries(this.#reads, withoutWait(request));
+    if (answer.status === 404 && /[?&]hash=/.test(request.url)) throw new Error("it may have restarted");
+    return answer;
   }
 
   /**
