@@ -1,6 +1,6 @@
 import { err, ok, ownMember, type Result, shortId } from "#core/base";
 import { type Job, type Node, shownIdentities, type Task, type WorkloadIdentity } from "#core/model";
-import { readAllocation, type Store } from "#core/store";
+import { detailsOf, type Store } from "#core/store";
 import { mayRunTasks, nodeIdentityTtlMs } from "./rotation.ts";
 import { type VaultIdentities, vaultIdentity } from "./vault-claims.ts";
 
@@ -73,8 +73,13 @@ export function mayUseAnyIdentity(store: Store, slot: number): boolean {
  */
 function isCleaningUp(store: Store, slot: number, task: Task): boolean {
   if (task.lifecycle?.hook !== "poststop") return false;
-  const state = ownMember(readAllocation(store, slot).alloc.taskStates ?? {}, task.name)?.state;
-  return state === undefined ? store.allocations.clientAt(slot) === "failed" : state !== "dead";
+  const { allocations } = store;
+  const details = detailsOf(
+    allocations.bytes.get(allocations.columns.details.get(slot)),
+    allocations.versionAt(slot).group,
+  );
+  const state = ownMember(details?.taskStates ?? {}, task.name)?.state;
+  return state === undefined ? allocations.clientAt(slot) === "failed" : state !== "dead";
 }
 
 /**
