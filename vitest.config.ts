@@ -1,5 +1,9 @@
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
+// Node unloads an addon when the last thread that uses it ends. If that thread still watches a task's socket, koffi is
+// unloaded before it has closed the watch, and the process crashes. Loading it here keeps it in memory.
+await import("koffi").catch(() => undefined);
+
 /**
  * These tests start processes or take long. They are left out of the unit tests, which would otherwise take more than a
  * minute.

@@ -2,7 +2,7 @@
  * Measures the control plane as an agent runs it. A change begins as an entry of the log, reaches the node through the
  * native mesh, and goes to each proxy through its own server and socket. The server's part runs in this process too.
  */
-import { createServer, type Server } from "node:net";
+import { connect, createServer, type Server } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { err, orThrow } from "#core/base";
 import { createLogger, systemClock, systemTimers } from "#cli/platform";
@@ -163,7 +163,7 @@ class BusyNode implements Disposable {
         this.#reports++;
         this.clients.changed();
       };
-      const served = new WorkloadProxy({ proxy, adsSocket, ...admin, changed }, source, ports);
+      const served = new WorkloadProxy({ proxy, adsSocket, ...admin, connect, changed }, source, ports);
       this.proxies.push(served);
       this.#servers.push(createServer({ pauseOnConnect: true }, (socket) => served.accept(socket)).listen(adsSocket));
     }

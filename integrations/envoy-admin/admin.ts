@@ -1,5 +1,5 @@
 import { request } from "node:http";
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 
 const CALL_TIMEOUT_MS = 5_000;
@@ -10,7 +10,7 @@ export interface AdminAddress {
   readonly socketPath?: string;
   readonly host?: string;
   readonly port?: number;
-  readonly createConnection?: () => Socket;
+  readonly createConnection?: () => Duplex;
 }
 
 export interface Counter {

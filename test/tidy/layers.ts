@@ -117,6 +117,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "cli/diagnosis": ["tar-stream"],
   "integrations/envoy": ["@bufbuild/protobuf"],
   "services/client/process": ["koffi"],
+  "services/client/sockets": ["koffi"],
   "services/client/supervisor": ["koffi"],
   "integrations/auto-join": ["aws4fetch", "jose", "yaml"],
   "integrations/consul": ["consul"],

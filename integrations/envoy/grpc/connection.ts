@@ -2,7 +2,7 @@
  * The server's side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it.
  * docs/decisions/0225-the-control-plane-speaks-http2-itself.md explains why it does not use `node:http2`.
  */
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { PathReader } from "./header-blocks.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -48,7 +48,7 @@ class ProtocolError extends Error {}
 export class Connection {
   /** The connections that write after the current task. */
   static readonly #due: Connection[] = [];
-  readonly #socket: Socket;
+  readonly #socket: Duplex;
   readonly #requested: StreamAcceptor;
   readonly #streams = new Map<number, Stream>();
   readonly #flow: Flow = { id: 0, window: FIRST_WINDOW, owed: 0 };
@@ -66,7 +66,7 @@ export class Connection {
   /** The content of the latest data frames, which all belong to one stream. */
   #run: { readonly id: number; readonly bytes: Buffer; readonly from: number; to: number } | undefined;
 
-  constructor(socket: Socket, requested: StreamAcceptor) {
+  constructor(socket: Duplex, requested: StreamAcceptor) {
     this.#socket = socket;
     this.#requested = requested;
   }

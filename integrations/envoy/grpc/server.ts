@@ -2,7 +2,7 @@
  * The part of gRPC that ADS needs: streams in both directions, without compression
  * (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md).
  */
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { Connection } from "./connection.ts";
 import { headerBlock } from "./header-blocks.ts";
 
@@ -19,7 +19,7 @@ type GrpcStatus = (typeof grpcStatus)[keyof typeof grpcStatus];
 
 export class GrpcServer {
   readonly #called: (path: string, call: GrpcCall) => void;
-  readonly #sockets = new Set<Socket>();
+  readonly #sockets = new Set<Duplex>();
   #isClosed = false;
 
   /** `called` must accept each call or let it fail. */
@@ -28,7 +28,7 @@ export class GrpcServer {
   }
 
   /** Serves a paused connection, whose errors the caller handles. */
-  serve(socket: Socket): void {
+  serve(socket: Duplex): void {
     if (this.#isClosed) return void socket.destroy();
     this.#sockets.add(socket.on("close", () => this.#sockets.delete(socket)));
     new Connection(socket, (connection, id, path) => this.#called(path, new GrpcCall(connection, id))).start();

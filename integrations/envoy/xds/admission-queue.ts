@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 
 /**
@@ -25,7 +25,7 @@ interface Admission {
 export class AdmissionQueue {
   readonly #timers: Timers;
   readonly #admissions = new Set<Admission>();
-  readonly #waiting: { readonly socket: Socket; readonly admit: () => void }[] = [];
+  readonly #waiting: { readonly socket: Duplex; readonly admit: () => void }[] = [];
   /** Admitted connections whose stream has not been opened yet, oldest first. */
   #unclaimed: Admission[] = [];
   #isDue = false;
@@ -34,7 +34,7 @@ export class AdmissionQueue {
     this.#timers = timers;
   }
 
-  take(socket: Socket, admit: () => void): void {
+  take(socket: Duplex, admit: () => void): void {
     socket.on("error", () => undefined);
     this.#waiting.push({ socket, admit });
     this.#fillSoon();

@@ -1,5 +1,6 @@
 import { chmodSync, rmSync } from "node:fs";
-import { createServer, type Server as NetServer, type Socket } from "node:net";
+import { createServer, type Server as NetServer } from "node:net";
+import type { Duplex } from "node:stream";
 import { err, failureOf, type Logger, ok, type Result, type Timers } from "#core/base";
 import { type GrpcCall, GrpcServer, grpcStatus } from "../grpc/server.ts";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
@@ -88,7 +89,7 @@ export class AdsServer {
   }
 
   /** Serves a paused connection that the caller has accepted. */
-  accept(socket: Socket): void {
+  accept(socket: Duplex): void {
     this.#admissionQueue.take(socket, () => this.#server.serve(socket));
   }
 

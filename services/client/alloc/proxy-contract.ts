@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { Result } from "#core/base";
 import type { ProxyDefinition } from "#core/mesh";
 import type { Allocation, Service, TaskGroup } from "#core/model";
@@ -16,6 +16,8 @@ export interface ProxyRequest {
   readonly adminBind: { readonly address: string; readonly port: number } | undefined;
   /** Finds Envoy's admin socket for the agent. The path is valid until it is disposed. */
   readonly pinAdmin: () => Result<Disposable & { readonly path: string }>;
+  /** Connects to a socket on which the task listens. */
+  readonly connect: (path: string) => Duplex;
   /** Called when a member of the `ServedProxy` may have changed. */
   readonly changed: () => void;
 }
@@ -31,7 +33,7 @@ export interface ServedProxy extends Disposable {
   /** The addresses at which a transparent proxy offers other services, by their host names. */
   readonly hosts: ReadonlyMap<string, string>;
   /** Serves a connection to the socket from which Envoy gets its configuration. */
-  accept(socket: Socket): void;
+  accept(socket: Duplex): void;
   /** Resolves when callers have stopped using the proxy, or when it is disposed. */
   drain(): Promise<void>;
   /** Returns the state, the configuration and the counters of Envoy in the form of the API. */

@@ -12,6 +12,7 @@ import {
   type TaskTimer,
 } from "#core/runner";
 import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
+import { TaskSockets } from "#client/sockets";
 import { allocPlaces, taskPlaces } from "#client/task";
 import type { TaskTemplates } from "#client/template";
 import { untilAborted } from "#client/waiting";
@@ -65,6 +66,7 @@ export class TaskRunner implements TaskControl {
   #ending = new AbortController();
   #starting: AbortController | undefined;
   readonly #waitingForRun: ((runId: string | undefined) => void)[] = [];
+  readonly #sockets = new TaskSockets();
   readonly #resources: Disposable[] = [];
   #released: Promise<void> = Promise.resolve();
   readonly #killSignals: KillSignals;
@@ -293,6 +295,7 @@ export class TaskRunner implements TaskControl {
       places,
       added,
       taskPlaces: taskPlaces(places, this.name),
+      sockets: this.#sockets,
       driver: this.driver,
       control: this,
       proxies: this.#host.proxies,

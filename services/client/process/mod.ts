@@ -1,6 +1,6 @@
 /**
  * Identifies processes, sends signals, looks up users, and runs commands on pipes or terminals. A process is identified
- * by its pid and its start time, because a pid can be reused. Also protects the Unix sockets that lead to tasks.
+ * by its pid and its start time, because a pid can be reused.
  */
 export { hasCapability } from "./capabilities.ts";
 export { closeInherited } from "./descriptors.ts";
@@ -8,6 +8,6 @@ export { bootId, canIdentify, hasGroup, identify, isSame, type ProcessIdentity, 
 export { type ProcessSession, startSession } from "./session.ts";
 export { sendSignal, sendToGroup, sendToRecentGroup, signalNumber } from "./signals.ts";
 export { processStat, residentBytes } from "./stat.ts";
-export { connectToTask, refuseDescriptors } from "./task-sockets.ts";
+export { systemError } from "./system-error.ts";
 export { trustedProgram } from "./trust.ts";
 export { findUser, groupsOf, type User } from "./users.ts";

@@ -1,8 +1,8 @@
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { Socket } from "node:net";
 import { RotatingLog } from "#client/log";
+import { systemError } from "#client/process";
 import type { Kernel } from "./kernel.ts";
-import { systemError } from "./system-error.ts";
 import type { OutputRules } from "./protocol.ts";
 import type { Readiness } from "./readiness.ts";
 

@@ -1,5 +1,5 @@
+import { systemError } from "#client/process";
 import type { Kernel } from "./kernel.ts";
-import { systemError } from "./system-error.ts";
 
 /** The maximum duration of one wait. A thread that is still waiting delays the exit of the process. */
 const WAIT_MS = 1000;

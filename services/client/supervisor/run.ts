@@ -19,6 +19,7 @@ import {
   sendSignal,
   sendToGroup,
   sendToRecentGroup,
+  systemError,
 } from "#client/process";
 import { appendChecked, readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
@@ -27,7 +28,6 @@ import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
 import type { OutputRules, RunAccess, RunExit, RunRequest, RunStatus } from "./protocol.ts";
 import { shellLine, type ShellTools } from "./shell-line.ts";
 import { findShell, forkShell } from "./shells.ts";
-import { systemError } from "./system-error.ts";
 
 const RECORD_VERSIONS = { current: 1, oldest: 1 };
 const PID_WAIT_MS = 10_000;

@@ -5,9 +5,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, readFileSync } from "node:fs";
-import { type ProcessIdentity, processStat } from "#client/process";
+import { type ProcessIdentity, processStat, systemError } from "#client/process";
 import { findOwnProcesses } from "./search.ts";
-import { systemError } from "./system-error.ts";
 
 interface Shell {
   readonly args: readonly string[];

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
-import { renameSync, rmSync } from "node:fs";
-import { createServer, type Socket } from "node:net";
+import { chmodSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Duplex } from "node:stream";
 import { err, ok, type Result, shortId } from "#core/base";
 import { pinInside, systemFailure } from "#client/confined";
-import { refuseDescriptors } from "#client/process";
+import type { TaskSockets } from "#client/sockets";
 import type { TaskPlaces } from "./directory.ts";
 import type { Scope } from "./interpolate.ts";
 
@@ -16,8 +16,13 @@ const CONNECTIONS_PER_TASK_MAX = 32;
  */
 const SOCKET_PATH_BYTES_MAX = 103;
 
-export function openApiSocket(places: TaskPlaces, serve: (socket: Socket) => void): Promise<Result<Disposable>> {
-  return openTaskSocket(places, API_SOCKET, serve);
+interface SocketOwner {
+  readonly taskPlaces: TaskPlaces;
+  readonly sockets: TaskSockets;
+}
+
+export function openApiSocket(task: SocketOwner, serve: (socket: Duplex) => void): Result<Disposable> {
+  return openTaskSocket(task, API_SOCKET, serve);
 }
 
 /**
@@ -37,39 +42,24 @@ export function socketPathOf({ env }: Scope, name: string): string {
  * and by then the descriptor may refer to another folder. The original name is therefore random, so that Node cannot
  * remove another file.
  */
-export async function openTaskSocket(
-  places: TaskPlaces,
-  name: string,
-  serve: (socket: Socket) => void,
-  { pauseOnConnect = false } = {},
-): Promise<Result<Disposable>> {
-  const connections = new Set<Socket>();
-  const server = createServer({ allowHalfOpen: true, pauseOnConnect }, (socket) => {
+export function openTaskSocket(task: SocketOwner, name: string, serve: (socket: Duplex) => void): Result<Disposable> {
+  const connections = new Set<Duplex>();
+  const admit = (socket: Duplex): void => {
+    if (connections.size >= CONNECTIONS_PER_TASK_MAX) return void socket.destroy();
     connections.add(socket.once("close", () => connections.delete(socket)));
     serve(socket);
-  });
-  server.maxConnections = CONNECTIONS_PER_TASK_MAX;
-  // This error listener is never removed, because a later failure to accept a connection must not crash the agent.
-  const failed = new Promise<Error>((resolve) => server.on("error", resolve));
+  };
+  const listener = placeSocket(task.taskPlaces, name, (path) => task.sockets.listen(path, admit));
+  if (!listener.ok) return listener;
   const close = (): void => {
-    server.close();
+    listener.value[Symbol.dispose]();
     for (const socket of connections) socket.destroy();
   };
-  // The socket is writable for all users, because a container image may run as any user. The folders above the socket
-  // restrict access to it.
-  const placed = placeSocket(places, name, (path) => {
-    server.listen({ path, writableAll: true }).unref();
-    if (server.listening) refuseDescriptors(server);
-    return server.listening;
-  });
-  if (placed.ok && placed.value) return ok({ [Symbol.dispose]: close });
-  const reason = placed.ok ? systemFailure("listen on", name, await failed) : placed;
-  close();
-  return reason;
+  return ok({ [Symbol.dispose]: close });
 }
 
-/** Creates the socket with `listen` and moves it into `secrets`. Returns false if `listen` returns false. */
-function placeSocket(places: TaskPlaces, name: string, listen: (path: string) => boolean): Result<boolean> {
+/** Creates the socket with `listen` and moves it into `secrets`. */
+function placeSocket(places: TaskPlaces, name: string, listen: (path: string) => Disposable): Result<Disposable> {
   const root = dirname(places.root);
   const pinnedRoot = pinInside(root, ".");
   if (!pinnedRoot.ok) return pinnedRoot;
@@ -80,11 +70,15 @@ function placeSocket(places: TaskPlaces, name: string, listen: (path: string) =>
   const path = join(source.path, `.api-${shortId(randomUUID())}`);
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
     return err("too_large", `the path ${path} is too long for a socket`);
+  let listener: Disposable | undefined;
   try {
-    if (!listen(path)) return ok(false);
+    listener = listen(path);
+    // A container image may run as any user. The folders above the socket restrict access to it.
+    chmodSync(path, 0o777);
     renameSync(path, join(target.path, name));
-    return ok(true);
+    return ok(listener);
   } catch (cause) {
+    listener?.[Symbol.dispose]();
     rmSync(path, { force: true });
     return systemFailure("create", name, cause);
   }

@@ -6,6 +6,7 @@ import { err, type Logger, ok } from "#core/base";
 import { systemClock, systemTimers } from "#cli/platform";
 import { AdmissionQueue, Encoder, type MeshSnapshot } from "#integrations/envoy";
 import type { SourceObserver } from "#mesh/source";
+import { TaskSockets } from "#client/sockets";
 import { canRefuseDescriptors, startDescriptorSender } from "#test/clients";
 import { WorkloadProxy } from "./proxy.ts";
 
@@ -45,6 +46,7 @@ test("a changed endpoint is encoded once for all proxies of a node, and none is 
       adminSocket: "",
       adminBind: undefined,
       pinAdmin: () => err("not_found", "no socket"),
+      connect: () => expect.unreachable(),
     };
     return new WorkloadProxy({ proxy, ...sockets, changed: () => undefined }, { watch }, ports);
   });
@@ -67,6 +69,7 @@ test.runIf(canRefuseDescriptors())("the admin interface cannot send descriptors"
       adminSocket: "",
       adminBind: undefined,
       pinAdmin: () => ok({ ...nothing, path: join(folder, "admin.sock") }),
+      connect: (path) => new TaskSockets().connect(path),
       changed: () => undefined,
     },
     { watch: () => nothing },

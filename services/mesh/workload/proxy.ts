@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import {
   type Clock,
   type Failure,
@@ -9,7 +9,6 @@ import {
   type Timers,
 } from "#core/base";
 import { metricsPlaceOf, type ProxyDefinition } from "#core/mesh";
-import { connectToTask } from "#client/process";
 import {
   type AdmissionQueue,
   AdsServer,
@@ -50,6 +49,8 @@ export interface WorkloadRequest {
   readonly adminSocket: string;
   readonly adminBind: { readonly address: string; readonly port: number } | undefined;
   readonly pinAdmin: () => Result<Disposable & { readonly path: string }>;
+  /** Connects to a socket on which the task listens. */
+  readonly connect: (path: string) => Duplex;
   readonly changed: () => void;
 }
 
@@ -111,10 +112,11 @@ export class WorkloadProxy implements Disposable {
     return failure && messageWithHint(failure);
   }
 
-  accept(socket: Socket): void {
+  accept(socket: Duplex): void {
     // Close a half-open connection here. The server would leave it open, and it would count against the connection
     // limit of the task's socket.
     socket.once("end", () => socket.destroy());
+    // While a connection waits for its turn, Envoy's large first request stays in the kernel.
     socket.pause();
     // Only the first connection takes a place among the arrivals, so that a task cannot keep other proxies waiting.
     if (this.#hasArrived) return this.#ads.accept(socket);
@@ -148,7 +150,7 @@ export class WorkloadProxy implements Disposable {
     if (!pinned.ok) return pinned;
     using socket = pinned.value;
     try {
-      return await use(new EnvoyAdmin({ createConnection: () => connectToTask(socket.path) }, ADMIN_BYTES_MAX));
+      return await use(new EnvoyAdmin({ createConnection: () => this.#request.connect(socket.path) }, ADMIN_BYTES_MAX));
     } catch (thrown) {
       // Reading a malformed answer may throw. The job chooses the program that answers, so that must not crash the
       // agent.

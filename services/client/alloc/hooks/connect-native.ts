@@ -1,5 +1,4 @@
-import type { Socket } from "node:net";
-import { pipeline } from "node:stream";
+import { type Duplex, pipeline } from "node:stream";
 import { ok, type Result } from "#core/base";
 import { consulClusterOf } from "#core/model";
 import { openTaskSocket, socketPathOf } from "#client/task";
@@ -17,8 +16,8 @@ export const connectNative: TaskHook = {
   repeats: "every-start",
   runsAtTakeover: true,
   isNeeded: (of) => nativeServiceOf(of) !== undefined,
-  async run(context) {
-    const opened = await openRelay(context);
+  run(context) {
+    const opened = openRelay(context);
     if (!opened.ok) return { ok: false, failure: { message: opened.failure.message, recoverable: true } };
     context.control.keepOpen(opened.value);
     if (context.task.env?.["CONSUL_HTTP_ADDR"] !== undefined) return ok({});
@@ -26,15 +25,15 @@ export const connectNative: TaskHook = {
   },
 };
 
-async function openRelay(context: TaskContext): Promise<Result<Disposable>> {
+function openRelay(context: TaskContext): Result<Disposable> {
   const cluster = context.environment.consul.cluster(
     consulClusterOf(context.group, undefined, nativeServiceOf(context)),
   );
   if (!cluster.ok) return cluster;
-  const relay = (socket: Socket): void => {
+  const relay = (socket: Duplex): void => {
     const consul = cluster.value.api?.connect();
     if (consul) pipeline(socket, consul, socket, () => undefined);
     else socket.destroy();
   };
-  return openTaskSocket(context.taskPlaces, CONSUL_SOCKET, relay);
+  return openTaskSocket(context, CONSUL_SOCKET, relay);
 }

@@ -111,6 +111,7 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     adminBind: adminPlaceOf(group, task),
     // Symbolic links are refused, because a task could use one to point the agent at the Envoy of another allocation.
     pinAdmin: () => pinInside(dirname(taskPlaces.root), join(taskPlaces.secrets, ADMIN_SOCKET)),
+    connect: (path) => context.sockets.connect(path),
     changed: () => changed(),
   });
   if (!served.ok) return served;
@@ -120,10 +121,7 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     proxies.changed(task.name);
   };
   const added = proxies.add(task.name, served.value);
-  // While a connection waits for its turn, Envoy's large first request stays in the kernel.
-  const socket = await openTaskSocket(taskPlaces, ADS_SOCKET, (connection) => served.value.accept(connection), {
-    pauseOnConnect: true,
-  });
+  const socket = openTaskSocket(context, ADS_SOCKET, (connection) => served.value.accept(connection));
   if (socket.ok) for (const resource of [added, socket.value]) control.keepOpen(resource);
   else added[Symbol.dispose]();
   return socket.ok ? served : socket;

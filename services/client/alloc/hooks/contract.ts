@@ -2,6 +2,7 @@ import type { Logger, Result } from "#core/base";
 import type { EventDraft } from "#core/runner";
 import type { Owner } from "#client/confined";
 import type { Driver, LaunchRequest } from "#client/driver/contract";
+import type { TaskSockets } from "#client/sockets";
 import type { AllocPlaces, Scope, TaskPlaces } from "#client/task";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "../contract.ts";
 import type { AllocProxies } from "../proxies.ts";
@@ -38,6 +39,7 @@ export interface AllocContext extends GroupInJob {
 
 export interface TaskContext extends AllocContext, TaskInJob {
   readonly taskPlaces: TaskPlaces;
+  readonly sockets: TaskSockets;
   readonly driver: Driver;
   readonly control: TaskControl;
   readonly proxies: AllocProxies;

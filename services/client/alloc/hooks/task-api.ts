@@ -12,9 +12,9 @@ export const taskApi: TaskHook = {
   repeats: "every-start",
   runsAtTakeover: true,
   isNeeded: () => true,
-  async run({ environment, allocation, job, task, taskPlaces, control }) {
+  run({ environment, allocation, job, task, taskPlaces, sockets, control }) {
     const owner = `${job.namespace}/${job.parentId || job.id}`;
-    const opened = await openApiSocket(taskPlaces, (socket) => environment.serveTask(socket, owner));
+    const opened = openApiSocket({ taskPlaces, sockets }, (socket) => environment.serveTask(socket, owner));
     if (opened.ok) control.keepOpen(opened.value);
     else if (!existsSync(taskPlaces.root)) {
       const message = `task ${task.name} has no folder at ${taskPlaces.root}, so its logs, files and API socket cannot be reached`;

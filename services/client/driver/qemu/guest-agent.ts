@@ -1,8 +1,7 @@
 import { randomUUID } from "node:crypto";
-import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pinInside } from "#client/confined";
-import { connectToTask } from "#client/process";
+import { type TaskConnection, TaskSockets } from "#client/sockets";
 import { GUEST_AGENT_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 30_000;
@@ -35,13 +34,14 @@ export interface GuestScript {
  */
 export class GuestAgent {
   readonly #pid: number;
+  readonly #sockets = new TaskSockets();
   readonly #waiting = new Map<string, (answer: Answer) => void>();
   /**
    * The queue of requests. Only the first one has been sent, because a request can get lost if another one follows
    * before its answer.
    */
   #requests: string[] = [];
-  #socket: Socket | undefined;
+  #socket: TaskConnection | undefined;
 
   constructor(qemuPid: number) {
     this.#pid = qemuPid;
@@ -98,11 +98,11 @@ export class GuestAgent {
    * Connects to the guest agent. The socket file is pinned, because the task could replace it with a link to any socket
    * of the node.
    */
-  #connect(): Socket {
+  #connect(): TaskConnection {
     const pinned = pinInside(`/proc/${this.#pid}/cwd/`, GUEST_AGENT_SOCKET);
     if (!pinned.ok) throw new Error("it has no socket for a guest agent; set guest_agent = true in the task's config");
     using file = pinned.value;
-    const socket = connectToTask(file.path);
+    const socket = this.#sockets.connect(file.path);
     socket.on("timeout", () => this.#waiting.size === 0 && this.#hangUp("")).setTimeout(IDLE_MS);
     socket.write(RESET);
     const lost = (): void => {
@@ -116,7 +116,7 @@ export class GuestAgent {
    * Delivers the guest agent's answers. Late answers to an earlier connection are skipped, up to a limit, so that a
    * guest cannot keep the node busy forever.
    */
-  async #listen(socket: Socket): Promise<void> {
+  async #listen(socket: TaskConnection): Promise<void> {
     let [unfinished, skippedLength] = ["", 0];
     for await (const chunk of socket.setEncoding("latin1")) {
       const lines = (unfinished + String(chunk)).split("\n");

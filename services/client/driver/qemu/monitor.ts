@@ -1,5 +1,6 @@
+import { addAbortSignal } from "node:stream";
 import { pinInside } from "#client/confined";
-import { connectToTask } from "#client/process";
+import { TaskSockets } from "#client/sockets";
 import { MONITOR_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 5_000;
@@ -15,7 +16,7 @@ export async function pressPowerButton(pid: number): Promise<boolean> {
   const pinned = pinInside(`/proc/${pid}/cwd/`, MONITOR_SOCKET);
   if (!pinned.ok) return false;
   using file = pinned.value;
-  const socket = connectToTask(file.path, { signal: AbortSignal.timeout(ANSWER_MS) });
+  const socket = addAbortSignal(AbortSignal.timeout(ANSWER_MS), new TaskSockets().connect(file.path));
   socket.write("system_powerdown\n");
   let answer = "";
   try {
