@@ -20,22 +20,22 @@ const PATIENCE = { timeout: 20_000 };
  */
 const SEND_LOCKED_PIPE = `import array, os, signal, socket, sys, time
 reader, writer = os.pipe()
-os.write(writer, b"x")
+full, unread = socket.socketpair()
+full.setblocking(False)
+try:
+  while True: os.write(writer, bytes(4096)); os.splice(reader, full.fileno(), 4096)
+except BlockingIOError: full.setblocking(True)
 agent = socket.socket(socket.AF_UNIX)
 agent.connect(sys.argv[1])
 agent.send(b"before")
 agent.sendmsg([b"x"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [writer]))], int(sys.argv[2]))
 agent.send(b"after")
 os.close(writer)
-full, unread = socket.socketpair()
-try:
-  while True: full.send(b"x" * 65536, socket.MSG_DONTWAIT)
-except BlockingIOError: pass
 holder = os.fork()
 if holder == 0:
   os.closerange(0, 3)
   signal.alarm(${LOCKED_MS / 1000})
-  os.splice(reader, full.fileno(), 1)
+  os.splice(reader, full.fileno(), 4096)
 while open(f"/proc/{holder}/stat").read().split()[2] != "S": time.sleep(0.01)
 print(holder, flush=True)
 os._exit(0)
@@ -60,7 +60,7 @@ function listening(serve: (connection: TaskConnection) => void, changed: Partial
 
 function sendLockedPipe(path: string, flags = 0) {
   const holder = identify(
-    Number(execFileSync("python3", ["-c", SEND_LOCKED_PIPE, path, String(flags)])),
+    Number(execFileSync("python3", ["-c", SEND_LOCKED_PIPE, path, String(flags)], PATIENCE)),
   ) as ProcessIdentity;
   const unlock = (): void => void sendSignal(holder, constants.signals.SIGKILL);
   onTestFinished(unlock);
