@@ -26,6 +26,8 @@ const FOLDER_MODE = 0o755;
 const LINKS_MAX = 40;
 /** The maximum number of names in one path and the targets of its links. Empty names and `.` cost time, so they count. */
 const STEPS_MAX = 256;
+/** The length of the longest path that Linux accepts. With links, a short path could lead to a much longer one. */
+const RESOLVED_LENGTH_MAX = 4096;
 
 export interface Owner {
   readonly uid: number;
@@ -99,9 +101,12 @@ function walk(root: string, path: string, trail: Pinned[], options: PinOptions):
 
 /** Adds an entry of a folder to the trail. Returns false if the entry is a symbolic link. */
 function enter(folder: Pinned, name: string, trail: Pinned[], { createsFolders, owner }: PinOptions): boolean {
+  // `join` would normalize the whole path again at every step.
+  const within = folder.within === "" ? name : folder.within + sep + name;
+  if (within.length > RESOLVED_LENGTH_MAX) throw systemError("ENAMETOOLONG");
   const path = join(folder.path, name);
   const isNew = createsFolders === true && makeNew(path, FOLDER_MODE);
-  const entry = pinUnlessLink(path, join(folder.within, name));
+  const entry = pinUnlessLink(path, within);
   if (entry === undefined) return false;
   trail.push(entry);
   if (createsFolders && !entry.stats.isDirectory()) throw systemError("ENOTDIR");

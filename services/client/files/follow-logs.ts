@@ -1,8 +1,7 @@
-import { lstatSync } from "node:fs";
 import { join } from "node:path";
 import { slicesOf } from "#core/base";
 import { logFileName, logIndexes } from "#client/log";
-import { findInside, openInside } from "./open.ts";
+import { findInside, openInside, regularFileIn } from "./open.ts";
 import { FolderWatch } from "./folder-watch.ts";
 import { heartbeat, HEARTBEAT_MS, readFrames, type StreamFrame, type StreamRequest } from "./frames.ts";
 import { ownTurn } from "./own-turn.ts";
@@ -99,13 +98,13 @@ async function firstPosition(
 ): Promise<Position | undefined> {
   const found = findInside(root, LOG_FOLDER, "stat");
   if (!found.ok) return undefined;
-  using pinned = found.value;
-  const folder = pinned.path;
+  using folder = found.value;
   const files: { readonly index: number; readonly size: number }[] = [];
-  for (const indexes of slicesOf(await indexesOf(folder, prefix), FILES_PER_TURN)) {
+  for (const indexes of slicesOf(await indexesOf(folder.path, prefix), FILES_PER_TURN)) {
     await ownTurn();
     if (signal.aborted) return undefined;
-    files.push(...indexes.map((index) => ({ index, size: sizeOf(join(folder, logFileName(prefix, index))) })));
+    for (const index of indexes)
+      files.push({ index, size: regularFileIn(folder, logFileName(prefix, index))?.size ?? 0 });
   }
   const newest = files.at(-1);
   if (newest && request.origin === "end" && request.offset === 0) return { index: newest.index, at: 0 };
@@ -116,14 +115,4 @@ async function firstPosition(
     rest -= size;
   }
   return newest && { index: newest.index, at: newest.size };
-}
-
-/** Measures a regular file. A link counts as empty, because a task could otherwise measure any file of the host. */
-function sizeOf(path: string): number {
-  try {
-    const stats = lstatSync(path, { throwIfNoEntry: false });
-    return stats?.isFile() ? stats.size : 0;
-  } catch {
-    return 0;
-  }
 }

@@ -7,7 +7,6 @@ import { readChecked, writeChecked } from "#client/state";
 import { AllocFiles } from "./alloc-files.ts";
 import { LOG_FOLDER } from "./follow-logs.ts";
 import { type LogFile, logFiles } from "./log-pages.ts";
-import { findInside } from "./open.ts";
 
 /** The maximum number of allocations whose logs a node keeps, however small they are. */
 const KEPT_MAX = 10_000;
@@ -96,7 +95,7 @@ export class KeptLogs {
   }
 
   async #copy(allocation: KeptAllocation, source: string): Promise<void> {
-    const sizes = newestFiles(source, allocation.tasks ?? [], this.#options.maxBytes);
+    const sizes = await newestFiles(source, allocation.tasks ?? [], this.#options.maxBytes);
     if (sizes.size === 0) return;
     const sizeBytes = [...sizes.values()].reduce((sum, size) => sum + size);
     await this.#makeRoom(sizeBytes);
@@ -138,23 +137,16 @@ export class KeptLogs {
 }
 
 /** Chooses the newest log files that fit into `maxBytes`, with their time marks. Returns a map from path to size. */
-function newestFiles(root: string, tasks: readonly string[], maxBytes: number): Map<string, number> {
+async function newestFiles(root: string, tasks: readonly string[], maxBytes: number): Promise<Map<string, number>> {
   const prefixes = tasks.flatMap((task) => [`${task}.stdout`, `${task}.stderr`]);
-  const files = prefixes.flatMap((prefix) => logFiles({ root, prefix })).filter(({ sizeBytes }) => sizeBytes > 0);
+  const files: LogFile[] = [];
+  for (const prefix of prefixes) files.push(...(await logFiles({ root, prefix })));
   const sizes = new Map<string, number>();
   let room = maxBytes;
   for (const file of files.toSorted((left, right) => right.modifiedMs - left.modifiedMs || right.index - left.index)) {
-    const marksBytes = sizeOfMarks(root, file);
-    if (file.sizeBytes + marksBytes > room) continue;
-    room -= file.sizeBytes + marksBytes;
-    sizes.set(file.path, file.sizeBytes).set(file.marksPath, marksBytes);
+    if (file.sizeBytes === 0 || file.sizeBytes + file.marksBytes > room) continue;
+    room -= file.sizeBytes + file.marksBytes;
+    sizes.set(file.path, file.sizeBytes).set(file.marksPath, file.marksBytes);
   }
   return sizes;
-}
-
-function sizeOfMarks(root: string, { marksPath }: LogFile): number {
-  const found = findInside(root, marksPath, "stat");
-  if (!found.ok) return 0;
-  using marks = found.value;
-  return marks.stats.size;
 }

@@ -1,10 +1,9 @@
 import type { FileHandle } from "node:fs/promises";
-import { join } from "node:path";
 import type { LogLines, LogPage, LogPosition, WantedLog } from "#core/model";
 import { logFileName, logIndexes, marksFileName, readMarks, type TimeMark } from "#client/log";
 import { LOG_FOLDER, type LogPlace } from "./follow-logs.ts";
 import { FRAME_BYTES } from "./frames.ts";
-import { findInside, openInside } from "./open.ts";
+import { findInside, openInside, regularFileIn } from "./open.ts";
 import { ownTurn } from "./own-turn.ts";
 
 const LINE_FEED = 0x0a;
@@ -19,6 +18,7 @@ export interface LogFile {
   readonly path: string;
   readonly marksPath: string;
   readonly sizeBytes: number;
+  readonly marksBytes: number;
   readonly modifiedMs: number;
 }
 
@@ -29,15 +29,24 @@ interface Piece extends LogPosition {
 }
 
 /** Lists the files of a log from the number `first` on, the oldest first. */
-export function logFiles({ root, prefix }: LogPlace, first = 0): LogFile[] {
-  const indexes = logIndexes(join(root, LOG_FOLDER), prefix).filter((index) => index >= first);
+export async function logFiles({ root, prefix }: LogPlace, first = 0): Promise<LogFile[]> {
+  await ownTurn();
+  const found = findInside(root, LOG_FOLDER, "stat");
+  if (!found.ok) return [];
+  using folder = found.value;
+  const indexes = logIndexes(folder.path, prefix).filter((index) => index >= first);
   return indexes.slice(-LOG_FILES_MAX).flatMap((index) => {
-    const path = `${LOG_FOLDER}/${logFileName(prefix, index)}`;
-    const found = findInside(root, path, "stat");
-    if (!found.ok) return [];
-    using file = found.value;
-    const marksPath = `${LOG_FOLDER}/${marksFileName(prefix, index)}`;
-    return [{ index, path, marksPath, sizeBytes: file.stats.size, modifiedMs: Math.floor(file.stats.mtimeMs) }];
+    const [name, marksName] = [logFileName(prefix, index), marksFileName(prefix, index)];
+    const stats = regularFileIn(folder, name);
+    if (!stats) return [];
+    return {
+      index,
+      path: `${LOG_FOLDER}/${name}`,
+      marksPath: `${LOG_FOLDER}/${marksName}`,
+      sizeBytes: stats.size,
+      marksBytes: regularFileIn(folder, marksName)?.size ?? 0,
+      modifiedMs: Math.floor(stats.mtimeMs),
+    };
   });
 }
 
@@ -47,8 +56,7 @@ export async function readLogPage(
   { from, lastLines, waitsForLineEnd }: Pick<WantedLog, "from" | "lastLines" | "waitsForLineEnd">,
   pageBytes: number,
 ): Promise<LogPage> {
-  await ownTurn();
-  const files = logFiles(place, from?.file);
+  const files = await logFiles(place, from?.file);
   const [oldest] = files;
   if (!oldest) return { lines: [], next: from ?? { file: 0, offset: 0 }, hasMore: false, hasGap: false };
   const beginning = { file: oldest.index, offset: 0 };

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { KeptAllocation, type LogPage, type WantedLog } from "#core/model";
 import { empty } from "#core/schema";
@@ -77,4 +78,25 @@ test("kept logs survive a restart, follow no links, and are removed by size and 
   await second.removeExpired();
   expect(readdirSync(directory)).toEqual(["c"]);
   expect((await read({}, 100, second.find("c")?.root ?? "")).lines).toEqual([{ time: 100, text: "one\n" }]);
+});
+
+test("links are not taken for log files, because a task can make them slow to resolve", async () => {
+  write(100, "one\n");
+  symlinkSync("main.stdout.0", join(root, "alloc/logs/main.stdout.1"));
+  expect(textOf(await read({}))).toBe("one\n");
+});
+
+test("other work runs between the logs of an allocation while they are being kept", async () => {
+  const kept = new KeptLogs({
+    directory: join(root, "kept"),
+    maxBytes: 40,
+    maxAgeMs: 1000,
+    clock: { nowMs: () => 0 },
+    logger: console,
+  });
+  const tasks = Array.from({ length: 128 }, (_, index) => `task-${index}`);
+  const keeping = kept.keep(empty(KeptAllocation, { id: "a", tasks }), root);
+  let turns = 0;
+  while (await Promise.race([keeping, setImmediate(true)])) turns++;
+  expect(turns).toBeGreaterThan(tasks.length);
 });

@@ -1,8 +1,9 @@
-import { constants } from "node:fs";
+import { constants, lstatSync, type Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { type Pinned, pinInside, systemFailure } from "#client/confined";
+import { ownTurn } from "./own-turn.ts";
 
 /**
  * Finds a file or folder of an allocation. Errors are worded as in Nomad's API, and `call` is the operation that they
@@ -16,8 +17,20 @@ export function findInside(root: string, wanted: string, call: string): Result<P
   return found.failure.cause ? systemFailure(call, path, found.failure.cause) : found;
 }
 
+/** Examines a regular file. Links are ignored, because a task could otherwise measure any file of the host. */
+export function regularFileIn(folder: Pinned, name: string): Stats | undefined {
+  try {
+    const stats = lstatSync(join(folder.path, name), { throwIfNoEntry: false });
+    return stats?.isFile() ? stats : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Opens a regular file of an allocation for reading, unless it is a secret. */
 export async function openInside(root: string, wanted: string): Promise<Result<FileHandle>> {
+  // A task can make each search take milliseconds, and a caller may try thousands of files without ever waiting.
+  await ownTurn();
   const found = findInside(root, wanted, "open");
   if (!found.ok) return found;
   using file = found.value;

@@ -55,10 +55,11 @@ export class NodeLogs {
     return ok(new AllocFiles(found.root).logs(task, stream, { ...request, follow }, signal));
   }
 
-  async pages({ namespace, logs }: LogPagesRequest): Promise<LogPages> {
+  async pages({ namespace, logs }: LogPagesRequest, signal: AbortSignal): Promise<LogPages> {
     const pageBytes = Math.min(PAGE_BYTES_MAX, Math.floor(PAGES_BYTES_MAX / (logs?.length ?? 1)));
     const pages: LogPage[] = [];
     for (const wanted of logs ?? []) {
+      if (signal.aborted) break;
       const found = this.#find(wanted.allocId);
       const isKnown = found?.allocation.namespace === namespace && found.allocation.tasks?.includes(wanted.task);
       const prefix = `${wanted.task}.${wanted.type === "stderr" ? "stderr" : "stdout"}`;

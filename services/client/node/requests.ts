@@ -45,7 +45,8 @@ export async function answerRequest(
   if (open.diagnosis && node.diagnose) return node.diagnose(open.diagnosis, signal);
   if (open.sendDisk) return node.allocations.sendDisk(open.sendDisk);
   if (open.logs) return answerLogs(node, open.logs, signal);
-  if (open.logPages) return asText(ok(await node.logs.pages(open.logPages)), (pages) => encodeJson(LogPages, pages));
+  if (open.logPages)
+    return asText(ok(await node.logs.pages(open.logPages, signal)), (pages) => encodeJson(LogPages, pages));
   if (open.keptLogs) return asText(ok(node.logs.listKept(open.keptLogs)), listEncoder(KeptAllocation));
   if (open.restart) return done(commands.restart(open.restart.allocId, open.restart.task, open.restart.allTasks));
   if (open.signal) return done(await commands.signal(open.signal.allocId, open.signal.task, open.signal.signal));
