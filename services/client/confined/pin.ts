@@ -54,6 +54,8 @@ export interface PinOptions {
   readonly createsFolders?: boolean;
   /** The owner of the folders that are created. */
   readonly owner?: Owner | undefined;
+  /** A limit that several calls share. Each name that is looked at reduces it. */
+  readonly budget?: { steps: number };
 }
 
 /**
@@ -81,7 +83,7 @@ function walk(root: string, path: string, trail: Pinned[], options: PinOptions):
   for (let steps = 0, links = 0; names !== undefined; steps++) {
     const name = names.shift();
     if (name === undefined) return true;
-    if (steps === STEPS_MAX) throw systemError("ENAMETOOLONG");
+    if (steps === STEPS_MAX || (options.budget && --options.budget.steps < 0)) throw systemError("ENAMETOOLONG");
     if (name === "" || name === ".") continue;
     if (name === "..") {
       release(trail.splice(-1));

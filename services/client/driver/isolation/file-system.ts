@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { isWithin, type Owner, pinInside } from "#client/confined";
 import { isolatedDirectories, type LaunchRequest, type TaskMount } from "#client/driver/contract";
@@ -13,11 +13,15 @@ const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
 const DESTINATION_NAMES_MAX = 2048;
 /** The length of the longest path that Linux accepts. */
 const PATH_LENGTH_MAX = 4096;
+/** The maximum number of names that the search for a command looks up in folders that tasks can change. */
+const SEARCH_STEPS_MAX = 2048;
 
 /** The files that a task sees: its own folder as the root, and mounts on top of it, parents first. */
 export interface FileSystem {
   readonly root: string;
   readonly mounts: readonly TaskMount[];
+  /** The mounts that the node has chosen. Their links are trusted. */
+  readonly ofNode: readonly TaskMount[];
   /** The topmost mount at each destination. */
   readonly byPath: ReadonlyMap<string, TaskMount>;
   /** The mounts whose destinations lie in folders that other tasks can change at any time. */
@@ -80,6 +84,7 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const files = {
     root: realpathSync(request.taskDirectory),
     mounts,
+    ofNode,
     byPath: indexByPath(mounts),
     nested,
     hidden: ["/private", ...otherAllocations(request, ofNode)],
@@ -159,16 +164,34 @@ export function makeInside(files: FileSystem, folder: string, owner?: Owner): vo
 
 /** Finds the program for a command, and returns its path as the task sees it. */
 export function findInside(files: FileSystem, command: string, path: string): Result<string> {
-  const found = binaryCandidates({ command, taskDirectory: "/", path }).find((each) => hasFile(files, resolve(each)));
-  if (found !== undefined) return ok(found);
+  const budget = { steps: SEARCH_STEPS_MAX };
+  let possible: string | undefined;
+  for (const candidate of binaryCandidates({ command, taskDirectory: "/", path })) {
+    const answer = hasFile(files, resolve(candidate), budget);
+    if (answer === "unknown") possible ??= candidate;
+    else if (answer) return ok(candidate);
+  }
+  if (possible !== undefined) return ok(possible);
   return err("not_found", `binary "${command}" could not be found in the task's directory or in the node's chroot_env`);
 }
 
-/** Whether the task sees a file at `path`. A link counts as a file, because only the task can resolve it. */
-function hasFile(files: FileSystem, path: string): boolean {
-  const { hostPath, taskPath } = mountOf(files, path);
+/**
+ * Whether the task sees a file at `path`. The answer is unknown behind a link that leaves its mount. The agent must not
+ * follow such a link, because the task would learn which files the node has.
+ */
+function hasFile(files: FileSystem, path: string, budget: { steps: number }): boolean | "unknown" {
+  const mount = mountOf(files, path);
+  const within = relative(mount.taskPath, path);
+  if (within === "" || files.ofNode.includes(mount)) return isFileOrLink(join(mount.hostPath, within));
+  const found = pinInside(mount.hostPath, dirname(within), { followsLinks: true, budget });
+  if (!found.ok) return found.failure.code === "denied" ? "unknown" : false;
+  using folder = found.value;
+  return isFileOrLink(join(folder.path, basename(within)));
+}
+
+function isFileOrLink(path: string): boolean {
   try {
-    return !lstatSync(join(hostPath, relative(taskPath, path))).isDirectory();
+    return !lstatSync(path).isDirectory();
   } catch {
     return false;
   }
