@@ -133,7 +133,7 @@ test.runIf(socketCalls())("unread data and unaccepted connections do not suspend
   const { sockets, path, close } = listening(() => expect.unreachable());
   const unaccepted = sockets.connect(path).end("unread");
   close();
-  using _next = sockets.listen(`${path}2`, () => undefined);
+  onTestFinished(sockets.listen(`${path}2`, () => undefined)[Symbol.dispose]);
   expect(await text(unaccepted)).toBe("");
 });
 
