@@ -61,7 +61,9 @@ function readBootId(): string {
 
 function startFromProc(pid: number): string | undefined {
   const stat = processStat(pid);
-  return stat === undefined || stat.hasEnded ? undefined : `${bootId().slice(0, 8)}:${stat.startTicks}`;
+  // A process looks like a zombie as soon as its first thread has ended.
+  if (stat === undefined || (stat.hasEnded && stat.threadCount <= 1)) return undefined;
+  return `${bootId().slice(0, 8)}:${stat.startTicks}`;
 }
 
 function startFromPs(pid: number): string | undefined {

@@ -3,7 +3,9 @@ import { readFileSync } from "node:fs";
 /** Some fields of /proc/PID/stat (see proc(5)). */
 interface ProcessStat {
   readonly pid: number;
+  /** Whether the first thread has ended. Others may still run. */
   readonly hasEnded: boolean;
+  readonly threadCount: number;
   readonly parent: number;
   readonly group: number;
   readonly userTicks: number;
@@ -25,6 +27,7 @@ export function processStat(pid: number): ProcessStat | undefined {
   return {
     pid,
     hasEnded: ["Z", "X", ""].includes(fields[0] ?? ""),
+    threadCount: at(20),
     parent: at(4),
     group: at(5),
     userTicks: at(14),
