@@ -11,7 +11,7 @@ import {
   type TaskMachine,
   type TaskTimer,
 } from "#core/runner";
-import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
+import type { Driver, ExitTime, RunWatcher, StartResult } from "#client/driver/contract";
 import { TaskSockets } from "#client/sockets";
 import { allocPlaces, taskPlaces } from "#client/task";
 import type { TaskTemplates } from "#client/template";
@@ -110,7 +110,7 @@ export class TaskRunner implements TaskControl {
     return this.unreportedExitTimeMs !== undefined;
   }
 
-  get unreportedExitTimeMs(): number | undefined {
+  get unreportedExitTimeMs(): ExitTime | undefined {
     const run = this.#machine.liveRun;
     return run === undefined ? undefined : this.driver.exitTimeMs?.(this.runId(run));
   }
@@ -454,8 +454,10 @@ export function earliestExitFirst(
   effects: readonly AllocEffect[],
   tasks: ReadonlyMap<string, TaskRunner>,
 ): AllocEffect[] {
-  const timeOf = (effect: AllocEffect): number =>
-    (effect.kind === "task" ? tasks.get(effect.task)?.unreportedExitTimeMs : undefined) ?? Number.MAX_SAFE_INTEGER;
+  const timeOf = (effect: AllocEffect): number => {
+    const timeMs = effect.kind === "task" ? tasks.get(effect.task)?.unreportedExitTimeMs : undefined;
+    return typeof timeMs === "number" ? timeMs : Number.MAX_SAFE_INTEGER;
+  };
   return effects.toSorted((one, other) => timeOf(one) - timeOf(other));
 }
 

@@ -37,6 +37,11 @@ export function canIdentify(): boolean {
   return identify(process.pid) !== undefined;
 }
 
+/** Whether the process is known to be gone, as opposed to being impossible to look up. */
+export function hasExited(known: ProcessIdentity): boolean {
+  return !isSame(known) && canIdentify();
+}
+
 /** Whether the process group that `leader` has created still contains `leader` or `member`. */
 export function hasGroup(leader: ProcessIdentity, member: ProcessIdentity | undefined): boolean {
   if (isSame(leader)) return true;

@@ -4,7 +4,16 @@
  */
 export { hasCapability } from "./capabilities.ts";
 export { closeInherited } from "./descriptors.ts";
-export { bootId, canIdentify, hasGroup, identify, isSame, type ProcessIdentity, type ProcessSet } from "./identity.ts";
+export {
+  bootId,
+  canIdentify,
+  hasExited,
+  hasGroup,
+  identify,
+  isSame,
+  type ProcessIdentity,
+  type ProcessSet,
+} from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";
 export { sendSignal, sendToGroup, sendToRecentGroup, signalNumber } from "./signals.ts";
 export { processStat, residentBytes } from "./stat.ts";

@@ -78,6 +78,9 @@ export interface TaskAddress {
   readonly ports: Readonly<Record<string, number>>;
 }
 
+/** The time of an exit in milliseconds, or "unknown" if the driver knows only that the process is gone. */
+export type ExitTime = number | "unknown";
+
 export interface Driver {
   readonly name: string;
   readonly capabilities: DriverCapabilities;
@@ -96,11 +99,8 @@ export interface Driver {
   start(request: LaunchRequest, watcher: RunWatcher, signal?: AbortSignal): Promise<StartResult>;
   /** Takes over a run that an earlier agent started. Fails with `not_found` if its process is unknown. */
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
-  /**
-   * The time at which the process of a run has exited, if it has, or the present time if the driver knows only that it
-   * has. Its watcher may not have been told yet.
-   */
-  exitTimeMs?(runId: string): number | undefined;
+  /** The time at which the process of a run has exited, if it has. Its watcher may not have been told yet. */
+  exitTimeMs?(runId: string): ExitTime | undefined;
   /** The processes of a run that was started or recovered, if they can be killed without this driver. */
   processesOf?(runId: string): ProcessSet | undefined;
   signal(runId: string, signal: string): Promise<Result<void>>;

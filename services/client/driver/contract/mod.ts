@@ -5,6 +5,7 @@ export type {
   DriverFingerprint,
   ExecRequest,
   ExecSession,
+  ExitTime,
   NetworkOwner,
   RunWatcher,
   StartResult,

@@ -3,6 +3,7 @@ import type Docker from "dockerode";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { containerTask } from "#core/drivers";
 import {
+  type ExitTime,
   type LaunchRequest,
   readTaskConfig,
   type RunWatcher,
@@ -122,8 +123,8 @@ export class Containers {
     return this.#runs.get(runId)?.address;
   }
 
-  exitTimeMs(runId: string): number | undefined {
-    return this.#runs.get(runId)?.hasExited ? this.#setup.context.clock.nowMs() : undefined;
+  exitTimeMs(runId: string): ExitTime | undefined {
+    return this.#runs.get(runId)?.hasExited ? "unknown" : undefined;
   }
 
   processesOf(runId: string): ContainerRun["processes"] {

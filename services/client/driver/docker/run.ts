@@ -6,8 +6,8 @@ import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } fro
 import { RotatingLog } from "#client/log";
 import {
   bootId,
+  hasExited,
   identify,
-  isSame,
   type ProcessIdentity,
   type ProcessSet,
   processStat,
@@ -62,7 +62,7 @@ export class ContainerRun {
 
   /** Whether the container is known to have exited. This needs no answer from the daemon. */
   get hasExited(): boolean {
-    return this.#following.signal.aborted || (this.#process !== undefined && !isSame(this.#process));
+    return this.#following.signal.aborted || (this.#process !== undefined && hasExited(this.#process));
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   type DriverFingerprint,
   type ExecRequest,
   type ExecSession,
+  type ExitTime,
   type LaunchRequest,
   type LogTarget,
   type RunWatcher,
@@ -17,7 +18,7 @@ import {
   type StartResult,
   type TaskUsage,
 } from "#client/driver/contract";
-import { type ProcessSet, signalNumber } from "#client/process";
+import { hasExited, type ProcessSet, signalNumber } from "#client/process";
 import {
   type OutputRules,
   processesOfRun,
@@ -83,8 +84,10 @@ export abstract class SupervisedDriver implements Driver {
     return ok({ pid: attached.value.pid });
   }
 
-  exitTimeMs(runId: string): number | undefined {
-    return this.context.supervisor.exitTimeMs(runId);
+  /** The process is checked too, because its shell cannot record the exit while the disk is stalled. */
+  exitTimeMs(runId: string): ExitTime | undefined {
+    const task = this.#runs.get(runId)?.task;
+    return this.context.supervisor.exitTimeMs(runId) ?? (task && hasExited(task) ? "unknown" : undefined);
   }
 
   processesOf(runId: string): ProcessSet | undefined {
