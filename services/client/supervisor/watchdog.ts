@@ -1,8 +1,20 @@
 import { constants } from "node:os";
 import { cgroupMembers, removeCgroup } from "#client/cgroup";
-import { hasGroup, type ProcessSet, sendSignal, sendToRecentGroup } from "#client/process";
+import {
+  hasExited,
+  hasGroup,
+  identify,
+  isSame,
+  type ProcessIdentity,
+  type ProcessSet,
+  processStat,
+  sendSignal,
+  sendToGroup,
+  sendToRecentGroup,
+} from "#client/process";
+import { membersOf } from "./lock-waits.ts";
 
-const { SIGKILL } = constants.signals;
+const { SIGCONT, SIGKILL, SIGSTOP } = constants.signals;
 
 /**
  * A run that must not outlive its deadline. The agent sends the list of all such runs as one line of JSON. A watchdog
@@ -32,14 +44,42 @@ export class Watchdog {
   /** Returns the ids of the runs that it has killed. */
   killOverdue(uptimeMs: number): string[] {
     const killed: string[] = [];
+    const spared: ProcessIdentity[] = [];
     for (const { runId, deadlineMs, processes } of this.#runs.values()) {
       if (uptimeMs < deadlineMs || processes === undefined) continue;
       this.#runs.delete(runId);
+      const shell = shellOfEndedTask(processes);
+      if (shell) {
+        spared.push(shell);
+        continue;
+      }
       if (isAlive(processes)) killed.push(runId);
       killProcesses(processes);
     }
+    killAllBut(spared);
     return killed;
   }
+}
+
+/**
+ * Returns the shell of a task that has ended by itself. It may still be waiting to write the exit status, without which
+ * finished work would run again. A control group never contains the shell, and without /proc it cannot be singled out.
+ */
+function shellOfEndedTask(processes: ProcessSet): ProcessIdentity | undefined {
+  if (processes.kind !== "group") return undefined;
+  const { first, member } = processes;
+  return member && hasExited(member) && isSame(first) && processStat(first.pid) ? first : undefined;
+}
+
+/** Kills the other processes in the groups of `shells`. The groups are suspended, so that none forks during the search. */
+function killAllBut(shells: readonly ProcessIdentity[]): void {
+  const spared = new Set(shells.map(({ pid }) => pid));
+  for (const shell of shells) sendToGroup(shell, SIGSTOP);
+  for (const pid of membersOf(shells.map((first) => ({ kind: "group", first })))) {
+    const leftover = spared.has(pid) ? undefined : identify(pid);
+    if (leftover) sendSignal(leftover, SIGKILL);
+  }
+  for (const shell of shells) sendSignal(shell, SIGCONT);
 }
 
 function isAlive(processes: ProcessSet): boolean {
