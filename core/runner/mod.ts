@@ -4,7 +4,7 @@
  */
 export { AllocMachine } from "./alloc-machine.ts";
 export type { AllocEffect, AllocRules, AllocSnapshot, SinceBoot } from "./alloc-machine.ts";
-export { type EventDraft, events, type Exit } from "./events.ts";
+export { type EventDraft, events, type Exit, isSuccess } from "./events.ts";
 export { type ChecksHealth, type Health, judgeHealth } from "./health.ts";
 export { type PauseState, pauseOverrides } from "./pause.ts";
 export { type TaskSpec, taskSpec } from "./spec.ts";

@@ -373,8 +373,8 @@ test.each([
 });
 
 test.each([
-  { exitTimesMs: [2, 1], status: "complete" },
-  { exitTimesMs: [1, 2], status: "failed" },
+  { exitTimesMs: [4_000, 2_000], status: "complete" },
+  { exitTimesMs: [2_000, 4_000], status: "failed" },
 ])("the next agent handles the exits of a sidecar and a main task in their order: $status", async (each) => {
   const time = new ManualTime();
   const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });

@@ -16,6 +16,7 @@ import type { Driver, TaskAddress } from "#client/driver/contract";
 import { allocPlaces } from "#client/task";
 import { Ages } from "./ages.ts";
 import type { AllocEnvironment, AllocObserver, AllocReport, GroupInJob } from "./contract.ts";
+import { earliestExitFirst, isRecovery, Setbacks } from "./exit-order.ts";
 import { HealthJudge } from "./health-judge.ts";
 import { openHooks } from "./hooks/abandoned.ts";
 import type { HookResult } from "./hooks/contract.ts";
@@ -29,7 +30,7 @@ import { RunDuration } from "./run-duration.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
-import { earliestExitFirst, isRecovery, type TaskHost, TaskRunner } from "./task-runner.ts";
+import { type TaskHost, TaskRunner } from "./task-runner.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -466,6 +467,7 @@ export class AllocRunner {
       store: this.#store,
       logger: this.#logger,
       timers: this.#timers,
+      setbacks: new Setbacks(this.#timers, () => this.#tasks.values()),
       hooks: this.#hooks,
       allocHooks: new SharedRun((all) => this.#runHooks(all)),
       proxies: this.proxies,

@@ -1,11 +1,11 @@
 import { assert, failureOf, type Logger, meansOutOfFiles, meansOutOfSpace } from "#core/base";
 import { isBatchJob, isSystemJob } from "#core/model";
 import {
-  type AllocEffect,
   type AllocMachine,
   type EventDraft,
   events,
   type Exit,
+  isSuccess,
   type TaskEffect,
   type TaskInput,
   type TaskMachine,
@@ -18,6 +18,7 @@ import type { TaskTemplates } from "#client/template";
 import { untilAborted } from "#client/waiting";
 import { absentDriver } from "./absent-driver.ts";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
+import type { Setbacks } from "./exit-order.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
 import { combined, type HookRunner } from "./hooks/hook-runner.ts";
 import { hookList } from "./hooks/list.ts";
@@ -49,6 +50,7 @@ export interface TaskHost {
   readonly store: AllocStore;
   readonly logger: Logger;
   readonly timers: NamedTimers;
+  readonly setbacks: Setbacks;
   readonly hooks: HookRunner;
   readonly allocHooks: SharedRun;
   readonly proxies: AllocProxies;
@@ -112,7 +114,13 @@ export class TaskRunner implements TaskControl {
 
   get unreportedExitTimeMs(): ExitTime | undefined {
     const run = this.#machine.liveRun;
-    return run === undefined ? undefined : this.driver.exitTimeMs?.(this.runId(run));
+    if (run === undefined) return undefined;
+    return this.#host.setbacks.heldExitTimeMs(this) ?? this.driver.exitTimeMs?.(this.runId(run));
+  }
+
+  get canFinishWork(): boolean {
+    const { stage, leader, restart } = this.#machine.spec;
+    return (stage === "main" || leader) && !restart.onSuccess;
   }
 
   get hasStarted(): boolean {
@@ -160,8 +168,10 @@ export class TaskRunner implements TaskControl {
 
   /** An exit that came first is handled first, so that finished work does not count as failed. */
   fail(event: EventDraft): void {
-    if (this.hasUnreportedExit) this.#lateFailure ??= event;
-    else this.#feed({ kind: "fail", event });
+    this.#host.setbacks.add(this, () => {
+      if (this.hasUnreportedExit) this.#lateFailure ??= event;
+      else this.#feed({ kind: "fail", event });
+    });
   }
 
   keepOpen(resource: Disposable): void {
@@ -244,6 +254,7 @@ export class TaskRunner implements TaskControl {
     if (willStart && wantedCheck.isDue && this.#needsConfirmation(this.#machine.run + 1))
       await untilAborted(this.#ending.signal, wantedCheck.run());
     await turn(this.#allocId);
+    if (!prepared.ok) await new Promise<void>((resolve) => this.#host.setbacks.add(this, resolve));
     if (!prepared.ok && !this.#machine.isEnding) {
       const { message, event = events.setupFailure(message), recoverable = false } = prepared.failure;
       return this.#waitsForNode(message) ? this.#feed({ kind: "postponed", event }) : this.#refuse(event, recoverable);
@@ -338,7 +349,8 @@ export class TaskRunner implements TaskControl {
     if (started.ok && this.#machine.isEnding && this.driver.exitTimeMs?.(this.runId(run)) !== undefined) return;
     if (!started.ok && this.#machine.run === run && this.#waitsForNode(started.failure.message))
       return this.#feed({ kind: "postponed", event: events.driverFailure(started.failure.message) });
-    this.#feed(started.ok ? { kind: "started", run } : { kind: "start-failed", run, ...started.failure });
+    if (started.ok) this.#feed({ kind: "started", run });
+    else this.#host.setbacks.add(this, () => this.#feed({ kind: "start-failed", run, ...started.failure }));
   }
 
   /**
@@ -402,7 +414,23 @@ export class TaskRunner implements TaskControl {
     if (this.#machine.phase === "starting") return this.#feed({ kind: "never-started" });
     this.#note(events.failedRestoring(`failed to restore task: ${message}`));
     const exit: Exit = { code: -1, signal: 0, oomKilled: false, unknownCause: message };
-    this.#feed({ kind: "exited", exit });
+    this.#exited(this.#machine.run, exit);
+  }
+
+  #exited(run: number, exit: Exit): void {
+    const { setbacks } = this.#host;
+    const isHarmless = this.#machine.isEnding || (isSuccess(exit) && !this.#machine.spec.restart.onSuccess);
+    if (!isHarmless)
+      return setbacks.add(this, () => this.#handleExit(run, exit), this.unreportedExitTimeMs ?? "unknown");
+    this.#handleExit(run, exit);
+    setbacks.handleDue();
+  }
+
+  #handleExit(run: number, exit: Exit): void {
+    this.#isUnsure = false;
+    if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
+    if (this.#lateFailure) this.#feed({ kind: "fail", event: this.#lateFailure });
+    this.#lateFailure = undefined;
   }
 
   #watch(run: number): RunWatcher & { readonly hasExited: boolean } {
@@ -413,10 +441,7 @@ export class TaskRunner implements TaskControl {
       },
       exited: (exit) => {
         hasExited = true;
-        this.#isUnsure = false;
-        if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
-        if (this.#lateFailure) this.#feed({ kind: "fail", event: this.#lateFailure });
-        this.#lateFailure = undefined;
+        this.#exited(run, exit);
       },
       noticed: (message) => this.#note(events.driverMessage(message)),
     };
@@ -440,25 +465,6 @@ export class TaskRunner implements TaskControl {
     assert(task, () => `no task ${this.name}`);
     return { ...of, task };
   }
-}
-
-export function isRecovery(effect: AllocEffect): boolean {
-  return effect.kind === "task" && effect.effect.kind === "recover";
-}
-
-/**
- * Orders the recoveries of tasks by the times of their exits. Otherwise a sidecar that was ended after the main tasks had
- * finished could fail the allocation, and its work would run again.
- */
-export function earliestExitFirst(
-  effects: readonly AllocEffect[],
-  tasks: ReadonlyMap<string, TaskRunner>,
-): AllocEffect[] {
-  const timeOf = (effect: AllocEffect): number => {
-    const timeMs = effect.kind === "task" ? tasks.get(effect.task)?.unreportedExitTimeMs : undefined;
-    return typeof timeMs === "number" ? timeMs : Number.MAX_SAFE_INTEGER;
-  };
-  return effects.toSorted((one, other) => timeOf(one) - timeOf(other));
 }
 
 function lostMessage(names: readonly string[]): string {

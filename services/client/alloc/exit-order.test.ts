@@ -1,0 +1,100 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { err, orThrow } from "#core/base";
+import { Allocation, DisconnectStrategy, RestartPolicy, type Task } from "#core/model";
+import { events } from "#core/runner";
+import { empty } from "#core/schema";
+import { AllocRunner, AllocStore } from "#client/alloc";
+import type { Driver, ExitTime, RunWatcher } from "#client/driver/contract";
+import { allocEnvironment, ManualTime, MemoryLogger } from "#test/clients";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
+import type { TaskRunner } from "./task-runner.ts";
+
+const SIDECAR: Task["lifecycle"] = { hook: "prestart", sidecar: true };
+
+/** Runs a batch group whose tasks `other` and `main` may not restart. The test decides when their exits are reported. */
+async function runPair(lifecycle: Task["lifecycle"], leader = false) {
+  const folder = mkdtempSync(join(tmpdir(), "drover-exits-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [time, logger] = [new ManualTime(), new MemoryLogger()];
+  const [watchers, times] = [new Map<string, RunWatcher>(), new Map<string, ExitTime | undefined>()];
+  const driver: Partial<Driver> = {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: ({ runId }, watcher) => Promise.resolve({ ok: true, pid: watchers.set(runId, watcher).size }),
+    signal: () => Promise.resolve(err("not_found", "the run has ended")),
+    release: () => Promise.resolve(),
+    exitTimeMs: (runId) => times.get(runId),
+  };
+  const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
+  const tasks = [sampleTask({ name: "other", lifecycle, restartPolicy }), sampleTask({ leader, restartPolicy })];
+  const disconnect = empty(DisconnectStrategy, { stopOnClientAfterNs: 60e9 });
+  const job = sampleJob({ type: "batch", taskGroups: [sampleGroup({ tasks, disconnect })] });
+  const known = { id: "11111111-0000-4000-8000-000000000000", name: "web.web[0]", taskGroup: "web", job };
+  const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
+  const environment = allocEnvironment({ folder, driver, time, boot: "first", node: sampleNode(1), logger });
+  const store = new AllocStore({ stateDirectory: folder, timers: time, logger });
+  const runner = orThrow(AllocRunner.create(allocation, environment, store, { changed: () => undefined }));
+  store.writeAllocation(allocation);
+  await time.pass(1_000);
+  runner.begin();
+  await time.pass(1_000);
+  const [other, main] = runner.liveTasks().map(({ runId }) => ({
+    exitAt: (exitTime: ExitTime | undefined) => times.set(runId, exitTime),
+    report: (code: number, unknownCause?: string) => {
+      watchers.get(runId)?.exited({ code, signal: 0, oomKilled: false, unknownCause });
+      return time.pass(5_000);
+    },
+  }));
+  return { runner, time, other: other!, main: main! };
+}
+
+test.each([
+  [4_000, 2_000, 0, "complete"],
+  [4_000, 4_020, 0, "complete"],
+  [4_000, "unknown", 0, "complete"],
+  ["unknown", 4_000, 0, "complete"],
+  [2_000, 4_000, 0, "failed"],
+  [4_000, 2_000, 1, "failed"],
+] as const)(
+  "a sidecar fails at %s and the main task exits at %s with %i: %s",
+  async (otherMs, mainMs, code, status) => {
+    const { runner, other, main } = await runPair(SIDECAR);
+    other.exitAt(otherMs);
+    main.exitAt(mainMs);
+    await other.report(1);
+    await main.report(code);
+    expect([runner.report.status.status, runner.isDone]).toEqual([status, true]);
+  },
+);
+
+test.each([
+  [true, 0, "complete"],
+  [true, 1, "failed"],
+  [false, 0, "failed"],
+])("a main task fails after another one (leader: %s) has exited with %i: %s", async (leader, code, status) => {
+  const { runner, other, main } = await runPair(null, leader);
+  for (const task of [other, main]) task.exitAt("unknown");
+  await other.report(1);
+  await main.report(code);
+  expect([runner.report.status.status, runner.isDone]).toEqual([status, true]);
+});
+
+test("a hook of a sidecar does not fail work that has finished unnoticed", async () => {
+  const { runner, main } = await runPair(SIDECAR);
+  main.exitAt("unknown");
+  (runner.templates[0] as TaskRunner).fail(events.killingFailed("Vault: the token has expired"));
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a failure stops waiting if the driver no longer expects the other exit", async () => {
+  const { runner, time, other, main } = await runPair(SIDECAR);
+  main.exitAt("unknown");
+  await other.report(1);
+  main.exitAt(undefined);
+  await time.pass(1_000);
+  expect(runner.report.taskStates["other"]?.failed).toBe(true);
+});
