@@ -98,3 +98,17 @@ test("a failure stops waiting if the driver no longer expects the other exit", a
   await time.pass(1_000);
   expect(runner.report.taskStates["other"]?.failed).toBe(true);
 });
+
+test.each([
+  { code: 137, cause: undefined, isKill: true },
+  { code: -1, cause: "the shell was killed", isKill: true },
+  { code: 1, cause: undefined, isKill: false },
+])("only the watchdog's kill of a poststart task leaves finished work complete: $code", async (each) => {
+  const { runner, other, main } = await runPair({ hook: "poststart", sidecar: false });
+  await main.report(0);
+  other.exitAt("unknown");
+  runner.giveUp();
+  await other.report(each.code, each.cause);
+  expect(runner.report.status.status).toBe(each.isKill ? "complete" : "failed");
+  expect(JSON.stringify(runner.report.taskStates).includes("stop_on_client_after")).toBe(each.isKill);
+});

@@ -32,6 +32,7 @@ import type { AllocProxies } from "./proxies.ts";
 import { rulesOf } from "./rules.ts";
 import { runIdOf, runPrefixOf } from "./run-ids.ts";
 import type { AllocStore } from "./store.ts";
+import { watchdogInputs } from "./watchdog-kill.ts";
 
 /**
  * A shared abort reason. Without it, every call of `abort` would create an exception with a stack trace, which is slow.
@@ -54,7 +55,7 @@ export interface TaskHost {
   readonly hooks: HookRunner;
   readonly allocHooks: SharedRun;
   readonly proxies: AllocProxies;
-  readonly machine: Pick<AllocMachine, "tasks" | "isStopping">;
+  readonly machine: Pick<AllocMachine, "tasks" | "taskStates" | "isStopping">;
   inJob(): GroupInJob;
   feed(task: string, input: TaskInput): void;
   recovered(task: string): void;
@@ -427,6 +428,8 @@ export class TaskRunner implements TaskControl {
   }
 
   #handleExit(run: number, exit: Exit): void {
+    if (this.#machine.liveRun === run && !this.#machine.isEnding)
+      for (const input of watchdogInputs(this.#inJob(), exit, this.#host.machine)) this.#feed(input);
     this.#isUnsure = false;
     if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
     if (this.#lateFailure) this.#feed({ kind: "fail", event: this.#lateFailure });
