@@ -12,7 +12,8 @@ upgrade it. Stop the agent before you run this command.
 Each task gets its kill_signal, and SIGKILL after its kill_timeout. The timeout is at most 30 seconds, unless you pass a configuration
 that sets another max_kill_timeout. All tasks are stopped at the same time, and poststop tasks do not run.
 
-Nothing is deleted. When the agent starts again, it starts the tasks that the servers still want. Stop the jobs to prevent that.`,
+Nothing is deleted. When the agent starts again, it starts the tasks that the servers still want. Stop the jobs to prevent that.
+Each stopped task counts as failed once, so its restart and reschedule blocks decide whether and when it runs again.`,
   usesApi: false,
   flags: [
     {
