@@ -26,3 +26,4 @@ export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
 export { commandFlags, runRemoteCommand } from "./remote-command.ts";
 export { HttpTransport } from "./http-transport.ts";
 export { helpText } from "./command.ts";
+export { confirmPrefix } from "./confirm-prefix.ts";

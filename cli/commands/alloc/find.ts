@@ -1,6 +1,6 @@
 import { err, ok, product, type Result, shortId } from "#core/base";
 import { Allocation, AllocListStub, type KeptAllocation } from "#core/model";
-import { findJob } from "#cli/commands/job";
+import { findJobToChange } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
 import { type Context, type Flag, hintAtOtherRegions } from "#cli/shell";
 
@@ -47,16 +47,25 @@ export function missingArgument({ flags }: Context): string {
 }
 
 /** Finds the allocation that the argument of a command refers to. */
-export async function chooseAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
-  if (context.flags.bool("job")) return allocationOfJob(context, wanted);
+/** With `-job`, the argument names a job. Commands that only read pass `findJob`, which accepts any unique prefix. */
+export async function chooseAllocation(
+  context: Context,
+  wanted: string,
+  find = findJobToChange,
+): Promise<Result<Allocation>> {
+  if (context.flags.bool("job")) return allocationOfJob(context, wanted, find);
   return isTooShort(wanted)
     ? err("invalid", "Alloc ID must contain at least two characters.")
     : findAllocation(context, wanted);
 }
 
 /** Chooses an allocation of a job, and prefers one that is running. */
-export async function allocationOfJob(context: Context, wanted: string): Promise<Result<Allocation>> {
-  const job = await findJob(context, wanted);
+export async function allocationOfJob(
+  context: Context,
+  wanted: string,
+  find = findJobToChange,
+): Promise<Result<Allocation>> {
+  const job = await find(context, wanted);
   if (!job.ok) return job;
   const { id, namespace } = job.value;
   const found = await context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });

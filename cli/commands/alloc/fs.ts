@@ -1,6 +1,7 @@
 import { failureOfResponse } from "#core/api";
 import { type Allocation, AllocFileInfo } from "#core/model";
 import { encodeJson, encodeJsonList } from "#core/wire";
+import { findJob } from "#cli/commands/job";
 import { columns, sizeText, timestamp } from "#cli/render";
 import {
   type Command,
@@ -39,7 +40,7 @@ async function run(context: Context): Promise<number> {
   const [wanted, path = "/"] = args;
   if (wanted === undefined) return failUsage(context, missingArgument(context));
   if (args.length > 2) return failUsage(context, "This command takes one or two arguments: <allocation> [<path>]");
-  const alloc = await chooseAllocation(context, wanted);
+  const alloc = await chooseAllocation(context, wanted, findJob);
   if (!alloc.ok) return fail(context, "", alloc.failure);
   const file = { params: { id: alloc.value.id }, query: { namespace: alloc.value.namespace, path } };
   const info = await api.read("files.stat", AllocFileInfo, file);

@@ -1,5 +1,6 @@
 import { err, type Failure, ok, type Result } from "#core/base";
 import { type Allocation, KeptAllocation } from "#core/model";
+import { findJob } from "#cli/commands/job";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { byJobFlags, chooseAllocation, missingArgument, taskOf } from "./find.ts";
 import { Tail, tailFlags, tailOf } from "./tail.ts";
@@ -29,7 +30,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined) return failUsage(context, missingArgument(context));
   if (args.length > 2) return failUsage(context, "This command takes one or two arguments");
   const named = flags.text("task") ?? args[1];
-  const alloc = await chooseAllocation(context, wanted);
+  const alloc = await chooseAllocation(context, wanted, findJob);
   const source = alloc.ok ? alloc : await findKept(context, wanted, alloc.failure);
   if (!source.ok) return fail(context, "", source.failure);
   const task = taskOf(source.value, named);

@@ -1,7 +1,7 @@
 import { failure } from "#core/base";
 import { AllocListStub, type TemplateSource, TemplateStatus } from "#core/model";
 import { encodeJsonList } from "#core/wire";
-import { findJob } from "#cli/commands/job";
+import { findJobToChange } from "#cli/commands/job";
 import { ago, columns, keyValues } from "#cli/render";
 import { type Context, fail, failUsage, showFormatted, wantsFormatted } from "#cli/shell";
 import { chooseAllocation } from "./find.ts";
@@ -35,7 +35,7 @@ export async function renderInJob(context: Context): Promise<number> {
   const [wanted, task = ""] = context.args;
   if (wanted === undefined || context.args.length > 2)
     return failUsage(context, "This command takes one or two arguments: <job> [task]");
-  const job = await findJob(context, wanted);
+  const job = await findJobToChange(context, wanted);
   if (!job.ok) return fail(context, "", job.failure);
   const { id: jobId, namespace } = job.value;
   const all = await context.api.list("job.allocations", AllocListStub, { params: { id: jobId }, query: { namespace } });

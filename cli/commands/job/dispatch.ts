@@ -7,7 +7,7 @@ import { idShower, keyValues } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
 import { awaitEnd } from "./await-end.ts";
 import { followLaunch } from "./confirm-running.ts";
-import { findJob, type FoundJob, jobPage } from "./find.ts";
+import { findJobToChange, type FoundJob, jobPage } from "./find.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -50,7 +50,7 @@ async function run(context: Context): Promise<number> {
   const meta = readMeta(flags.list("meta"));
   if (!meta.ok) return fail(context, "Error parsing meta value: ", meta.failure);
   const kind = { kind: "parameterized job(s)", isWanted: (job: { parameterizedJob: boolean }) => job.parameterizedJob };
-  const found = await findJob(context, wanted, kind);
+  const found = await findJobToChange(context, wanted, kind);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const answer = await context.api.read("job.dispatch", JobDispatchResponse, {

@@ -1,7 +1,7 @@
 import { JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 
 export const command: Command = {
@@ -26,7 +26,7 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   const wanted = args[0];
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const answer = await context.api.read("job.evaluate", JobRegisterResponse, {

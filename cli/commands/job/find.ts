@@ -2,7 +2,7 @@ import type { RegionView } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { JobListStub } from "#core/model";
 import { columns, type Located, regionCell, regionHeader, regionNotes, timestamp } from "#cli/render";
-import { type Context, hintAtOtherRegions, readAllRegions } from "#cli/shell";
+import { confirmPrefix, type Context, hintAtOtherRegions, readAllRegions } from "#cli/shell";
 
 /** The jobs that a command can work with, and what its messages call them. */
 interface Kind {
@@ -10,6 +10,7 @@ interface Kind {
   readonly isWanted: (job: JobListStub) => boolean;
 }
 
+const JOB_FILE = /\.(hcl|nomad|json)$/;
 const ANY: Kind = { kind: "job(s)", isWanted: () => true };
 
 /** Only the id and the namespace are known if the caller may not list jobs. */
@@ -31,11 +32,18 @@ export async function findJob(
   const exact = matching.filter((job) => job.id === wanted);
   const candidates = exact.length === 1 ? exact : matching;
   if (candidates.length === 0) {
-    const hint = await hintAtOtherRegions(context, "jobs.list", JobListStub, { prefix: wanted }, isWanted);
+    const hint = JOB_FILE.test(wanted)
+      ? "give the id of the job, not the name of its file"
+      : await hintAtOtherRegions(context, "jobs.list", JobListStub, { prefix: wanted }, isWanted);
     return err("not_found", noSuchJob(kind, wanted), { hint });
   }
   if (candidates.length > 1) return ambiguous(context, wanted, candidates);
   return ok(candidates[0] as JobListStub);
+}
+
+/** Finds a job like `findJob`, for a command that changes the job or runs something in it. */
+export async function findJobToChange(context: Context, wanted: string, kind?: Kind): Promise<Result<FoundJob>> {
+  return confirmPrefix(context, "job", wanted, await findJob(context, wanted, kind));
 }
 
 export interface FoundEverywhere extends Pick<JobListStub, "id" | "namespace"> {

@@ -6,7 +6,7 @@ export {
   groupFlag,
   promotionBody,
 } from "./act-on-deployment.ts";
-export { findJob, jobTable } from "./find.ts";
+export { findJob, findJobToChange, jobTable } from "./find.ts";
 export { followDeployment } from "./follow-deployment.ts";
 export { regionsText } from "./follow-rollout.ts";
 export { monitorEvaluation } from "./monitor.ts";

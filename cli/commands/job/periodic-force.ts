@@ -1,7 +1,7 @@
 import { PeriodicForceResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { followLaunch } from "./confirm-running.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -22,7 +22,7 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   const wanted = args[0];
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job id>");
-  const found = await findJob(context, wanted, { kind: "periodic job(s)", isWanted: (job) => job.periodic });
+  const found = await findJobToChange(context, wanted, { kind: "periodic job(s)", isWanted: (job) => job.periodic });
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const answer = await context.api.read("job.periodic.force", PeriodicForceResponse, {

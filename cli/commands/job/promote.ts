@@ -1,7 +1,7 @@
 import { err } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { actionFlags, actOnDeployment, groupFlag, promotionBody } from "./act-on-deployment.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 
 export const command: Command = {
@@ -17,7 +17,7 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const [wanted, ...others] = context.args;
   if (wanted === undefined || others.length > 0) return failUsage(context, "This command takes one argument: <job>");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const deployment = await latestDeployment(context, id, namespace);

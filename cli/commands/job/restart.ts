@@ -4,7 +4,7 @@ import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswered } from "#cli/shell";
 import { explainRetry } from "./failed-allocation.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
 import { hintAtWhy } from "./why-hint.ts";
 
@@ -60,7 +60,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
   const options = readRestartOptions(context);
   if (!options.ok) return failUsage(context, options.failure.message);
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const listed = await api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });

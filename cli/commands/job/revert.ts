@@ -2,7 +2,7 @@ import { JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { followUntilRunning } from "./confirm-running.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { versionNumber } from "./versions.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
@@ -25,7 +25,7 @@ async function run(context: Context): Promise<number> {
   const [wanted, version] = args;
   if (wanted === undefined || version === undefined || args.length > 2)
     return failUsage(context, "This command takes two arguments: <job> <version|tag>");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const number = await versionNumber(context, found.value, version);

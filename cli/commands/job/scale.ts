@@ -4,7 +4,7 @@ import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, hint } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
 import { confirmChanged } from "./confirm-running.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 import { policyOverrideFlag } from "./policies.ts";
 
@@ -38,7 +38,7 @@ async function run(context: Context): Promise<number> {
   if (!count.ok) return fail(context, "Failed to convert count string to int: ", count.failure);
   const checkIndex = parseCheckIndex(flags.text("check-index"));
   if (!checkIndex.ok) return fail(context, "", checkIndex.failure);
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const options = { params: { id }, query: { namespace } };
@@ -74,7 +74,9 @@ function parseCount(text: string): Result<number> {
   const isWhole = /^[-+]?\d+$/.test(text) && Number.isSafeInteger(Number(text));
   return isWhole
     ? ok(Number(text))
-    : err("invalid", `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`, { hint: "give a whole number" });
+    : err("invalid", `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`, {
+        hint: "give a whole number as the last argument, after the job and the group",
+      });
 }
 
 /** Finds the named group, or the only one. */

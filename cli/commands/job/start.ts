@@ -4,7 +4,7 @@ import { encodeJson, encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
 import { followUntilRunning } from "./confirm-running.ts";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -26,7 +26,7 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io, api } = context;
   const wanted = args[0];
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const options = { params: { id }, query: { namespace } };

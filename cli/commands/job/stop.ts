@@ -32,6 +32,7 @@ async function run(context: Context): Promise<number> {
   // In `job stop web -purge`, `-purge` would be taken for a second job, and web would be stopped but not purged.
   if (context.args.slice(1).some((name) => name.startsWith("-")))
     return failUsage(context, "This command takes only jobs as arguments");
+  if (context.args.includes("")) return failUsage(context, "The id of a job must not be empty");
   let worst = 0;
   for (const wanted of context.args) if (!context.signal.aborted) worst = Math.max(worst, await stop(context, wanted));
   return worst;

@@ -1,7 +1,7 @@
 import { Job } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 
 export const command: Command = {
   path: ["job", "tag", "apply"],
@@ -23,7 +23,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
   const name = flags.text("name");
   if (!name) return failUsage(context, "A version tag name is required");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const newest = await api.read("job.read", Job, { params: { id }, query: { namespace } });

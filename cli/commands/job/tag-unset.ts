@@ -1,5 +1,5 @@
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { findJob } from "./find.ts";
+import { findJobToChange } from "./find.ts";
 
 export const command: Command = {
   path: ["job", "tag", "unset"],
@@ -17,7 +17,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
   const name = flags.text("name");
   if (!name) return failUsage(context, "A version tag name is required");
-  const found = await findJob(context, wanted);
+  const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
   const answer = await api.call("job.untag", { params: { id, name }, query: { namespace } });

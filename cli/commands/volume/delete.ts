@@ -1,5 +1,5 @@
-import { failure, isUuid, ok, product } from "#core/base";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { failure, isUuid, ok, product, shortId } from "#core/base";
+import { type Command, confirmPrefix, type Context, fail, failUsage } from "#cli/shell";
 import { findCsiVolume, secretFlag, secretHeaders } from "./csi.ts";
 import { findVolume, typeFlag, typeOf } from "./find.ts";
 
@@ -7,7 +7,7 @@ export const command: Command = {
   path: ["volume", "delete"],
   summary: "Delete a volume",
   usage: "[options] <volume>",
-  help: "Deletes a volume that no allocation uses. Give its id. For a host volume, the beginning of its id or its name is enough.\nThe data of a CSI volume or a created host volume is destroyed. That of a registered host volume stays on its node.",
+  help: "Deletes a volume that no allocation uses. Give its id. For a host volume, its name or the first eight characters of its id are enough.\nThe data of a CSI volume or a created host volume is destroyed. That of a registered host volume stays on its node.",
   usesApi: true,
   flags: [
     { name: "force", type: "bool", help: "Forgets a host volume even if its node is gone or its plugin fails." },
@@ -41,7 +41,7 @@ async function run(context: Context): Promise<number> {
     }
   }
   const isExact = isUuid(wanted) && context.namespace !== "*";
-  const volume = isExact ? ok({ id: wanted, namespace: undefined }) : await findVolume(context, wanted);
+  const volume = isExact ? ok({ id: wanted, namespace: undefined }) : await findToDelete(context, wanted);
   if (!volume.ok) return fail(context, "Could not find existing host volume to delete: ", volume.failure);
   const { id, namespace } = volume.value;
   const answer = await api.call("volume.delete", {
@@ -51,6 +51,13 @@ async function run(context: Context): Promise<number> {
   if (!answer.ok) return fail(context, "Error deleting volume: ", answer.failure);
   io.out(`Successfully deleted volume ${JSON.stringify(id)}!\n`);
   return 0;
+}
+
+/** A short name, such as `db`, can also be the beginning of the id of another volume. */
+async function findToDelete(context: Context, wanted: string): ReturnType<typeof findVolume> {
+  const found = await findVolume(context, wanted);
+  const isClear = found.ok && (found.value.name === wanted || wanted.startsWith(shortId(found.value.id)));
+  return isClear ? found : confirmPrefix(context, "volume", wanted, found);
 }
 
 async function deleteCsi(context: Context, wanted: string): Promise<number> {

@@ -1,4 +1,4 @@
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, confirmPrefix, type Context, fail, failUsage } from "#cli/shell";
 import { findCsiVolume } from "./csi.ts";
 
 export const command: Command = {
@@ -21,7 +21,7 @@ async function run(context: Context): Promise<number> {
   const { args, api, flags, io } = context;
   const wanted = args[0];
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <volume>");
-  const volume = await findCsiVolume(context, wanted);
+  const volume = await confirmPrefix(context, "volume", wanted, await findCsiVolume(context, wanted));
   if (!volume.ok) return fail(context, "Error listing volumes: ", volume.failure);
   const { id, namespace } = volume.value;
   const answer = await api.call("csi.deregister", {

@@ -1,7 +1,7 @@
 import { err, isUuid, ok, product, type Result } from "#core/base";
 import { NodeListStub } from "#core/model";
 import { canBeginId, searchablePrefix } from "#cli/render";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, confirmPrefix, type Context, fail, failUsage } from "#cli/shell";
 import { findCsiVolume } from "./csi.ts";
 
 export const command: Command = {
@@ -21,7 +21,7 @@ async function run(context: Context): Promise<number> {
     return failUsage(context, "This command takes two arguments: <volume> <node>");
   const node = await findNodeId(context, prefix);
   if (!node.ok) return fail(context, "Error detaching volume: ", node.failure);
-  const volume = await findCsiVolume(context, wanted);
+  const volume = await confirmPrefix(context, "volume", wanted, await findCsiVolume(context, wanted));
   if (!volume.ok) return fail(context, "Error listing volumes: ", volume.failure);
   const { id, namespace } = volume.value;
   const answer = await api.call("csi.detach", { params: { id }, query: { namespace, node: node.value } });

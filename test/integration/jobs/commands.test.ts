@@ -313,6 +313,19 @@ test("job stop needs a confirmation for a job of which only the beginning was na
   expect(await cli(agent.address, "job", "stop", "-purge", "-detach", "-yes", "shop")).toMatchObject({ code: 0 });
 });
 
+test("other commands change a job only if its whole id is given", async () => {
+  writeFileSync(join(folder, "mail-all.hcl"), job({ id: "mail-all" }));
+  await cli(agent.address, "job", "run", "-detach", "mail-all.hcl");
+  const changes = ["job scale mail 0", "job restart -yes mail", "job revert mail 0", "alloc exec -job mail true"];
+  for (const line of changes)
+    expect(await cli(agent.address, ...line.split(" "))).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('No job has the id "mail", and "mail-all" was not changed') as string,
+    });
+  expect((await cli(agent.address, "job", "stop", "-yes", "")).out).toContain("must not be empty");
+  expect(await cli(agent.address, "job", "status", "mail")).toMatchObject({ code: 0 });
+});
+
 test("running a completed batch job again says that nothing was started", async () => {
   writeFileSync(join(folder, "once.hcl"), job({ id: "once" }));
   const hint = "hint: nothing was started, because the job has already completed";
