@@ -3,5 +3,15 @@
  * time. Everything that reads or writes the files of an allocation goes through `pinInside`.
  */
 export { systemFailure } from "./failure.ts";
-export { isWithin, makeNew, type Owner, PATH_ONLY, type Pinned, pinInside, readPinned } from "./pin.ts";
+export {
+  type Budget,
+  isWithin,
+  makeNew,
+  type Owner,
+  PATH_LENGTH_MAX,
+  PATH_ONLY,
+  type Pinned,
+  pinInside,
+  readPinned,
+} from "./pin.ts";
 export { type FileAccess, writeInside } from "./write-inside.ts";

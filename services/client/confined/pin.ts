@@ -27,7 +27,7 @@ const LINKS_MAX = 40;
 /** The maximum number of names in one path and the targets of its links. Empty names and `.` cost time, so they count. */
 const STEPS_MAX = 256;
 /** The length of the longest path that Linux accepts. With links, a short path could lead to a much longer one. */
-const RESOLVED_LENGTH_MAX = 4096;
+export const PATH_LENGTH_MAX = 4096;
 
 export interface Owner {
   readonly uid: number;
@@ -47,6 +47,11 @@ export interface Pinned extends Disposable {
   readonly stats: Stats;
 }
 
+/** A limit that several calls share. Each name that is looked at reduces it. */
+export interface Budget {
+  steps: number;
+}
+
 export interface PinOptions {
   /** Whether to follow symbolic links that stay inside the root. By default, every link is refused. */
   readonly followsLinks?: boolean;
@@ -54,8 +59,7 @@ export interface PinOptions {
   readonly createsFolders?: boolean;
   /** The owner of the folders that are created. */
   readonly owner?: Owner | undefined;
-  /** A limit that several calls share. Each name that is looked at reduces it. */
-  readonly budget?: { steps: number };
+  readonly budget?: Budget;
 }
 
 /**
@@ -105,7 +109,7 @@ function walk(root: string, path: string, trail: Pinned[], options: PinOptions):
 function enter(folder: Pinned, name: string, trail: Pinned[], { createsFolders, owner }: PinOptions): boolean {
   // `join` would normalize the whole path again at every step.
   const within = folder.within === "" ? name : folder.within + sep + name;
-  if (within.length > RESOLVED_LENGTH_MAX) throw systemError("ENAMETOOLONG");
+  if (within.length > PATH_LENGTH_MAX) throw systemError("ENAMETOOLONG");
   const path = join(folder.path, name);
   const isNew = createsFolders === true && makeNew(path, FOLDER_MODE);
   const entry = pinUnlessLink(path, within);

@@ -34,15 +34,20 @@ function withLinks() {
   mkdirSync(join(folder, "v1"));
   writeFileSync(join(folder, "v1/app"), "");
   symlinkSync("v1", join(folder, "current"));
+  symlinkSync("/opt/tools/v1", join(folder, "absolute"));
   symlinkSync("/etc", join(folder, "out"));
   symlinkSync("./".repeat(200), join(folder, "slow"));
-  return orThrow(mountedAt([], folder));
+  return orThrow(mountedAt(["/opt/tools"], folder));
 }
 
 test("the search for a command does not reveal which files the node has", () => {
   const files = withLinks();
-  for (const path of ["/alloc/out/passwd", "/alloc/out/missing"]) expect(findInside(files, path, "")).toEqual(ok(path));
+  for (const path of ["/alloc/out/passwd", "/alloc/out/missing"]) expect(findInside(files, path, "").ok).toBe(false);
   expect(findInside(files, "app", "/alloc/out:/alloc/current")).toEqual(ok("/alloc/current/app"));
+});
+
+test("the search for a command follows an absolute link as the task would", () => {
+  expect(findInside(withLinks(), "app", "/alloc/absolute:/alloc/v1")).toEqual(ok("/alloc/absolute/app"));
 });
 
 test("the search for a command gives up on a PATH that is slow to resolve", () => {

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, join, relative, resolve } from "node:path";
-import { err, ok, type Result } from "#core/base";
-import { isWithin, type Owner, pinInside } from "#client/confined";
+import { existsSync, lstatSync, readlinkSync, realpathSync, type Stats, statSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { err, ok, orThrow, type Result } from "#core/base";
+import { type Budget, isWithin, type Owner, PATH_LENGTH_MAX, pinInside } from "#client/confined";
 import { isolatedDirectories, type LaunchRequest, type TaskMount } from "#client/driver/contract";
 import { binaryCandidates } from "#client/driver/supervised";
 
@@ -11,17 +11,13 @@ const DEFAULT_CHROOT = "/bin /etc /lib /lib32 /lib64 /run/resolvconf /run/system
 const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
 /** The maximum number of names in the destinations of a task's volumes. The agent opens or creates them in one step. */
 const DESTINATION_NAMES_MAX = 2048;
-/** The length of the longest path that Linux accepts. */
-const PATH_LENGTH_MAX = 4096;
-/** The maximum number of names that the search for a command looks up in folders that tasks can change. */
-const SEARCH_STEPS_MAX = 2048;
+/** The maximum number of names that the search for a command looks up. */
+const SEARCH_STEPS_MAX = 4096;
 
 /** The files that a task sees: its own folder as the root, and mounts on top of it, parents first. */
 export interface FileSystem {
   readonly root: string;
   readonly mounts: readonly TaskMount[];
-  /** The mounts that the node has chosen. Their links are trusted. */
-  readonly ofNode: readonly TaskMount[];
   /** The topmost mount at each destination. */
   readonly byPath: ReadonlyMap<string, TaskMount>;
   /** The mounts whose destinations lie in folders that other tasks can change at any time. */
@@ -84,7 +80,6 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const files = {
     root: realpathSync(request.taskDirectory),
     mounts,
-    ofNode,
     byPath: indexByPath(mounts),
     nested,
     hidden: ["/private", ...otherAllocations(request, ofNode)],
@@ -165,34 +160,54 @@ export function makeInside(files: FileSystem, folder: string, owner?: Owner): vo
 /** Finds the program for a command, and returns its path as the task sees it. */
 export function findInside(files: FileSystem, command: string, path: string): Result<string> {
   const budget = { steps: SEARCH_STEPS_MAX };
-  let possible: string | undefined;
-  for (const candidate of binaryCandidates({ command, taskDirectory: "/", path })) {
-    const answer = hasFile(files, resolve(candidate), budget);
-    if (answer === "unknown") possible ??= candidate;
-    else if (answer) return ok(candidate);
-  }
-  if (possible !== undefined) return ok(possible);
+  const candidates = binaryCandidates({ command, taskDirectory: "/", path });
+  const found = candidates.find((each) => hasFile(files, resolve(each), budget));
+  if (found !== undefined) return ok(found);
+  if (budget.steps < 0)
+    return err(
+      "not_found",
+      `the PATH has too many folders or links to search for "${command}"; write its absolute path`,
+    );
   return err("not_found", `binary "${command}" could not be found in the task's directory or in the node's chroot_env`);
 }
 
-/**
- * Whether the task sees a file at `path`. The answer is unknown behind a link that leaves its mount. The agent must not
- * follow such a link, because the task would learn which files the node has.
- */
-function hasFile(files: FileSystem, path: string, budget: { steps: number }): boolean | "unknown" {
-  const mount = mountOf(files, path);
-  const within = relative(mount.taskPath, path);
-  if (within === "" || files.ofNode.includes(mount)) return isFileOrLink(join(mount.hostPath, within));
-  const found = pinInside(mount.hostPath, dirname(within), { followsLinks: true, budget });
-  if (!found.ok) return found.failure.code === "denied" ? "unknown" : false;
-  using folder = found.value;
-  return isFileOrLink(join(folder.path, basename(within)));
+/** Whether the task sees a file or a link at `path`. */
+function hasFile(files: FileSystem, path: string, budget: Budget): boolean {
+  const folder = resolvedFolder(files, dirname(path), budget);
+  return folder !== undefined && entryAt(files, join(folder, basename(path)), budget)?.stats.isDirectory() === false;
 }
 
-function isFileOrLink(path: string): boolean {
+/** Follows links as the task would. If the kernel followed them here, the task would learn which files the node has. */
+function resolvedFolder(files: FileSystem, path: string, budget: Budget): string | undefined {
+  const names = path.split("/").reverse();
+  let folder = "/";
+  for (let name = names.pop(); name !== undefined; name = names.pop()) {
+    if (--budget.steps < 0) return undefined;
+    const next = join(folder, name);
+    // A missing folder does not end the search, because the parents of mount points are created later.
+    const target = entryAt(files, next, budget)?.target;
+    if (target === undefined) folder = next;
+    else if (isAbsolute(target)) folder = "/";
+    names.push(...(target?.split("/").reverse() ?? []));
+  }
+  return folder;
+}
+
+/** Examines a path whose folders contain no links. */
+function entryAt(
+  files: FileSystem,
+  path: string,
+  budget: Budget,
+): { stats: Stats; target: string | undefined } | undefined {
+  const { hostPath, taskPath } = mountOf(files, path);
+  const within = relative(taskPath, path);
   try {
-    return !lstatSync(path).isDirectory();
+    if (within === "") return { stats: statSync(hostPath), target: undefined };
+    using folder = orThrow(pinInside(hostPath, dirname(within), { budget }));
+    const entry = join(folder.path, basename(within));
+    const stats = lstatSync(entry);
+    return { stats, target: stats.isSymbolicLink() ? readlinkSync(entry) : undefined };
   } catch {
-    return false;
+    return undefined;
   }
 }
