@@ -63,8 +63,8 @@ export const socketCalls = remembered((): SocketCalls | undefined => {
 });
 
 function remembered<T>(compute: () => T): () => T {
-  let value: T | undefined;
-  return () => (value ??= compute());
+  let known: { readonly value: T } | undefined;
+  return () => (known ??= { value: compute() }).value;
 }
 
 function bind(koffi: Koffi): SocketCalls {

@@ -3,7 +3,7 @@ import { systemError } from "#client/process";
 import { type SocketCalls, type Watch, WOULD_BLOCK } from "./calls.ts";
 import type { Quarantine } from "./quarantine.ts";
 
-/** The part of Node's `Socket` that its HTTP client and server need. */
+/** A stream with the idle timeout of Node's `Socket`. */
 export interface TaskConnection extends Duplex {
   setTimeout(idleMs: number): this;
 }
@@ -32,6 +32,11 @@ export class GuardedConnection extends Duplex implements TaskConnection {
     clearTimeout(this.#idle);
     this.#idle = idleMs > 0 && !this.destroyed ? setTimeout(() => this.emit("timeout"), idleMs).unref() : undefined;
     return this;
+  }
+
+  /** Without this method, Node's HTTP server would leave a connection half open after its last response. */
+  destroySoon(): void {
+    this.end(() => this.destroy());
   }
 
   override _read(): void {

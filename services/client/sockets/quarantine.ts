@@ -4,12 +4,14 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type SocketCalls, WOULD_BLOCK } from "./calls.ts";
 
-/** A task can make the agent start at most one process in this time. */
+/** A quarantine starts at most one process in this time. */
 const PROCESS_INTERVAL_MS = 1_000;
+/** Each restart of a task adds its listeners to the sockets that wait for the next process. */
+const HELD_MAX = 256;
 /** After a shutdown, each of these results means that the socket's queue is empty. */
 const NOTHING_LEFT: ReadonlySet<unknown> = new Set([WOULD_BLOCK, -constants.errno.EINVAL, -constants.errno.ECONNRESET]);
 
-/** Closes the sockets of one task. A socket that may contain a descriptor is closed by another process, which can wait. */
+/** Closes sockets that lead to a task. A socket that may contain a descriptor is closed by another process, which can wait. */
 export class Quarantine {
   readonly #calls: SocketCalls;
   readonly #held: number[] = [];
@@ -19,9 +21,13 @@ export class Quarantine {
     this.#calls = calls;
   }
 
-  /** While this is true, the task must not get new sockets. That limits the descriptors and processes that it can tie up. */
+  /** While this is true, the task must not get new connections. That limits the descriptors and processes that it can tie up. */
   get isActive(): boolean {
     return this.#isActive;
+  }
+
+  get isFull(): boolean {
+    return this.#held.length >= HELD_MAX;
   }
 
   closeConnection(socket: number): void {

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { get } from "node:http";
+import { createServer, get } from "node:http";
 import { connect } from "node:net";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -90,6 +90,16 @@ test("an HTTP request learns why its connection has failed", async () => {
   expect(await once(request, "error")).toMatchObject([{ code: "ENOENT" }]);
 });
 
+test("an HTTP server closes a connection after its last response, even if the peer does not", async () => {
+  const server = createServer((_, response) => response.end());
+  const { path } = listening((connection) => server.emit("connection", connection));
+  const peer = connect({ path, allowHalfOpen: true });
+  onTestFinished(() => void peer.destroy());
+  peer.write("GET / HTTP/1.0\r\n\r\n");
+  const [connection] = (await once(server, "connection")) as [TaskConnection];
+  await expect.poll(() => connection.destroyed).toBe(true);
+});
+
 describe.runIf(socketCalls() && canRun("from os import splice"))("a descriptor whose closing would wait", () => {
   async function readPast(flags: number): Promise<void> {
     const failed = vi.fn();
@@ -123,7 +133,9 @@ a, b = socketpair(); b.setsockopt(1, SO_OOBINLINE, 1); a.sendmsg([b"x"], [(1, 1,
     expect(await text(connect(listening((connection) => connection.end("hello").resume()).path))).toBe("hello");
     await expect(text(sockets.connect(path))).rejects.toThrow("not yet closed");
     expect([refuse.mock.calls.length, pipe.hasBlockedUs()]).toEqual([1, false]);
+    onTestFinished(sockets.listen(`${path}2`, (connection) => connection.end("restarted").resume())[Symbol.dispose]);
     pipe.unlock();
+    expect(await text(connect(`${path}2`))).toBe("restarted");
     await waiting;
     await vi.waitUntil(() => !readFileSync("/proc/net/unix", "utf8").match(` 03 .* ${path}`), PATIENCE);
   });
@@ -133,7 +145,7 @@ test.runIf(socketCalls())("unread data and unaccepted connections do not suspend
   const { sockets, path, close } = listening(() => expect.unreachable());
   const unaccepted = sockets.connect(path).end("unread");
   close();
-  onTestFinished(sockets.listen(`${path}2`, () => undefined)[Symbol.dispose]);
+  await expect(text(sockets.connect(path))).rejects.toThrow("ECONNREFUSED");
   expect(await text(unaccepted)).toBe("");
 });
 

@@ -9,7 +9,7 @@ const ACCEPT_RETRY_MS = 250;
 
 type Serve = (connection: TaskConnection) => void;
 
-/** Opens the sockets between the agent and one task. Without the system calls, it uses Node's unprotected sockets. */
+/** Opens sockets to one task, which share a quarantine. Without the system calls, it uses Node's unprotected sockets. */
 export class TaskSockets {
   readonly #guarded: GuardedSockets | undefined;
 
@@ -86,7 +86,9 @@ class GuardedSockets {
   }
 
   #open(role: "listen" | "connect", path: string): number {
-    if (this.#quarantine.isActive) throw new Error("the task has sent a file descriptor that is not yet closed");
+    // A task that restarts during a quarantine still gets its listeners, which accept connections afterwards.
+    if (role === "listen" ? this.#quarantine.isFull : this.#quarantine.isActive)
+      throw new Error("an earlier socket of the task is not yet closed, because it may hold a file descriptor");
     const socket = this.#calls.create();
     if (socket < 0) throw systemError("socket", socket);
     this.#calls.refuseDescriptors(socket);

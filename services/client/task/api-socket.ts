@@ -38,7 +38,7 @@ export function socketPathOf({ env }: Scope, name: string): string {
  * Listens on a socket in `secrets` until the result is disposed of, which also ends all connections.
  *
  * The socket is created in the folder of the allocation, where a task cannot replace it with a link before its mode is
- * set, and is then moved. Node removes the original path when the socket closes. That path goes through /proc/self/fd,
+ * set, and is then moved. A socket of Node removes the original path when it closes. That path goes through /proc/self/fd,
  * and by then the descriptor may refer to another folder. The original name is therefore random, so that Node cannot
  * remove another file.
  */
