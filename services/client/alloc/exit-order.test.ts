@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { err, orThrow } from "#core/base";
 import { Allocation, DisconnectStrategy, RestartPolicy, type Task } from "#core/model";
 import { events } from "#core/runner";
@@ -80,6 +80,25 @@ test.each([
   await other.report(1);
   await main.report(code);
   expect([runner.report.status.status, runner.isDone]).toEqual([status, true]);
+});
+
+test("a held failure counts if the later report of the main task shows that it came first", async () => {
+  const { runner, other, main } = await runPair(SIDECAR);
+  other.exitAt(2_000);
+  main.exitAt("unknown");
+  await other.report(1);
+  main.exitAt(60_000);
+  await main.report(0);
+  expect(runner.report.status.status).toBe("failed");
+});
+
+test("a failure waits for at most a minute for a main task that cannot be recovered", async () => {
+  const { runner, time, other } = await runPair(SIDECAR);
+  vi.spyOn(runner.templates[1] as TaskRunner, "isUnsure", "get").mockReturnValue(true);
+  await other.report(1);
+  expect(runner.report.taskStates["other"]?.failed).toBe(false);
+  await time.pass(60_000);
+  expect(runner.report.taskStates["other"]?.failed).toBe(true);
 });
 
 test("a hook of a sidecar does not fail work that has finished unnoticed", async () => {

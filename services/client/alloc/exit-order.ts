@@ -4,8 +4,10 @@ import type { NamedTimers } from "./named-timers.ts";
 
 /** Closer times prove no order, because a disk that recovers from a stall records all waiting exits at once. */
 const SIMULTANEOUS_MS = 1_000;
-/** A driver does not say when it stops expecting an exit, as it does if it loses sight of a container. */
+/** A driver can stop expecting an exit without saying so, for example when it loses sight of a container. */
 const RECHECK_MS = 200;
+/** The longest wait for tasks that cannot be recovered, for example because their daemon is down. */
+const UNSURE_WAIT_MS = 60_000;
 
 interface OrderedTask {
   /** Whether the success of this task can finish the work of its allocation. */
@@ -29,6 +31,7 @@ export class Setbacks {
   readonly #timers: NamedTimers;
   readonly #tasks: () => Iterable<OrderedTask>;
   readonly #held = new Set<Setback>();
+  #waitedMs = 0;
 
   constructor(timers: NamedTimers, tasks: () => Iterable<OrderedTask>) {
     this.#timers = timers;
@@ -50,13 +53,18 @@ export class Setbacks {
       this.#held.delete(setback);
       setback.handle();
     }
-    if (this.#held.size > 0) this.#timers.arm("setbacks", RECHECK_MS, () => this.handleDue());
+    if (this.#held.size > 0) this.#timers.arm("setbacks", RECHECK_MS, () => this.#recheck());
+  }
+
+  #recheck(): void {
+    this.#waitedMs += RECHECK_MS;
+    this.handleDue();
   }
 
   #mayHaveFinishedBefore(task: OrderedTask, setback: Setback): boolean {
     if (task === setback.task || !task.canFinishWork || this.heldExitTimeMs(task) !== undefined) return false;
     const timeMs = task.unreportedExitTimeMs;
-    if (timeMs === undefined) return task.isUnsure;
+    if (timeMs === undefined) return task.isUnsure && this.#waitedMs < UNSURE_WAIT_MS;
     if (timeMs === "unknown" || typeof setback.exitTimeMs !== "number") return true;
     return timeMs < setback.exitTimeMs + SIMULTANEOUS_MS;
   }

@@ -423,6 +423,8 @@ export class TaskRunner implements TaskControl {
     const isHarmless = this.#machine.isEnding || (isSuccess(exit) && !this.#machine.spec.restart.onSuccess);
     if (!isHarmless)
       return setbacks.add(this, () => this.#handleExit(run, exit), this.unreportedExitTimeMs ?? "unknown");
+    // The time of this exit may only now be known, and may show that a held failure came first.
+    setbacks.handleDue();
     this.#handleExit(run, exit);
     setbacks.handleDue();
   }
