@@ -86,7 +86,8 @@ export abstract class SupervisedDriver implements Driver {
 
   /** The process is checked too, because its shell cannot record the exit while the disk is stalled. */
   exitTimeMs(runId: string): ExitTime | undefined {
-    const task = this.#runs.get(runId)?.task;
+    // Other systems would have to run `ps` for every call.
+    const task = process.platform === "linux" ? this.#runs.get(runId)?.task : undefined;
     return this.context.supervisor.exitTimeMs(runId) ?? (task && hasExited(task) ? "unknown" : undefined);
   }
 
