@@ -30,3 +30,4 @@ export { warningText } from "./warnings.ts";
 export { csiVolumeFaults } from "./csi-spec.ts";
 export { parseVolumeFile, type VolumeFile, volumeSpecFaults } from "./volume-spec.ts";
 export { preferNativeMesh } from "./mesh-provider.ts";
+export { NAME_REFERENCE } from "./stored-job.ts";

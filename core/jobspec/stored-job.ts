@@ -21,6 +21,9 @@ import { emptyToNull } from "./canonical-parts.ts";
 import { KILL_TIMEOUT_DEFAULT_NS } from "./canonical-policies.ts";
 import { canonicalise } from "./canonicalise.ts";
 
+/** The references in the name of a service that the servers replace. Nodes replace all others. */
+export const NAME_REFERENCE = /\$\{(JOB|TASKGROUP|TASK|BASE)\}/g;
+
 export interface StoreOptions {
   /** Returns a new UUID. Scaling policies need one. */
   readonly newId: () => string;
@@ -66,7 +69,7 @@ function storedGroup(group: TaskGroup, draft: TaskGroupDraft, job: Job, options:
     preventRescheduleOnLost: false,
     networks: group.networks?.map(storedNetwork) ?? null,
     scaling: group.scaling === null ? null : storedScaling(group.scaling, job, group, undefined, options),
-    services: emptyToNull(group.services?.map((service) => storedService(service, job, undefined)) ?? null),
+    services: emptyToNull(group.services?.map((service) => storedService(service, job, group, undefined)) ?? null),
     tasks:
       group.tasks?.map((task, index) => storedTask(task, draft.tasks?.[index] as TaskDraft, job, group, options)) ??
       null,
@@ -117,7 +120,7 @@ export function normalisedTask(task: Task): Task {
 function storedTask(task: Task, draft: TaskDraft, job: Job, group: TaskGroup, options: StoreOptions): Task {
   return {
     ...normalisedTask(task),
-    services: task.services?.map((service) => storedService(service, job, task)) ?? null,
+    services: task.services?.map((service) => storedService(service, job, group, task)) ?? null,
     scalingPolicies:
       task.scalingPolicies?.map((policy, index) => ({
         ...storedScaling(policy, job, group, task, options),
@@ -156,7 +159,15 @@ function storedIdentity(identity: WorkloadIdentity): WorkloadIdentity {
   return { ...identity, changeSignal: identity.changeSignal.toUpperCase() };
 }
 
-function storedService(service: Service, job: Job, task: Task | undefined): Service {
+/** See the `name` parameter at https://developer.hashicorp.com/nomad/docs/job-specification/service. */
+function expandedName(name: string, job: Job, group: TaskGroup, task: Task | undefined): string {
+  const names = { JOB: job.name, TASKGROUP: group.name, TASK: task?.name ?? "group" };
+  const all = { ...names, BASE: `${names.JOB}-${names.TASKGROUP}-${names.TASK}` };
+  return name.replace(NAME_REFERENCE, (_, key: keyof typeof all) => all[key]);
+}
+
+function storedService(written: Service, job: Job, group: TaskGroup, task: Task | undefined): Service {
+  const service = { ...written, name: expandedName(written.name, job, group, task) };
   const { identity, connect } = service;
   return {
     ...service,
