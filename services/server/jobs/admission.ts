@@ -1,5 +1,5 @@
 import { type AutoscalerSettings, policyWarnings } from "#core/autoscaler";
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, withEllipsis } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
 import {
   type JobValidation,
@@ -14,6 +14,9 @@ import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
 import { driverSuggestion, type NodeDrivers, pluginConfigWarnings } from "./plugin-drivers.ts";
+
+/** The maximum total length of the errors of a job, and of its warnings. */
+const MESSAGES_LENGTH_MAX = 128 * 1024;
 
 const readDraft = jsonReader(Job, "draft");
 
@@ -91,20 +94,33 @@ export function check(
       vaultClusters: context.vaultClusters ?? [],
     },
   );
-  if (checked.fatal !== undefined) return err("invalid", checked.fatal);
+  if (checked.fatal !== undefined) return err("invalid", withEllipsis(checked.fatal, MESSAGES_LENGTH_MAX));
   return ok({
     ...checked,
+    errors: shortened(checked.errors),
+    errorText: withEllipsis(checked.errorText, MESSAGES_LENGTH_MAX),
     job: { ...checked.job, sharedValues: sharedValuesOf(draft.value) },
     hint: checked.errorText === "" ? undefined : clusterHint(checked.job, context),
-    warnings: [
+    warnings: shortened([
       ...checked.warnings,
       ...multiregionWarnings(draft.value),
       ...unsupported(draft.value, known),
       ...pluginConfigWarnings(draft.value, known.drivers),
       ...vaultWarnings(checked.job, context),
       ...(limits?.autoscaler ? policyWarnings(checked.job, limits.autoscaler) : []),
-    ],
+    ]),
   });
+}
+
+function shortened(messages: readonly string[]): string[] {
+  const shown: string[] = [];
+  let room = MESSAGES_LENGTH_MAX;
+  for (const message of messages) {
+    if (room <= 0) return [...shown, `… and ${messages.length - shown.length} more`];
+    shown.push(withEllipsis(message, room));
+    room -= message.length;
+  }
+  return shown;
 }
 
 /**

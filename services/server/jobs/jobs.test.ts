@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { JobSubmission } from "#core/model";
 import { empty } from "#core/schema";
 import {
@@ -74,4 +74,22 @@ test("a request cannot make a job the child of another", async () => {
   expect(await admit(posing)).toMatchObject(origin);
   const meta = { text: "x".repeat(60_000) };
   expect(await admit({ ...posing, Meta: meta })).toMatchObject(origin);
+});
+
+const many = (length: number): object[] => Array.from({ length }, () => ({}));
+
+test.each([
+  ["an inherited value", { Update: { MaxParallel: 1, HealthCheck: "a".repeat(24_000) }, TaskGroups: many(200) }],
+  ["a name", { Name: "a".repeat(24_000), TaskGroups: [{ Name: "web", Services: [{ Name: "${JOB}".repeat(200) }] }] }],
+])("a short job that multiplies %s is checked in another process, and its errors are cut off", async (_, fields) => {
+  const checks = vi.spyOn(JobChecker.prototype, "check");
+  onTestFinished(() => checks.mockRestore());
+  const [sent, context] = [
+    { ...minimalJob, ...fields },
+    { region: "global", namespace: undefined },
+  ];
+  const answer = await jobsOf(new ManualLeader()).validate(sent, context, JSON.stringify({ Job: sent }), submitter, []);
+  expect(answer.ok && answer.value.error.slice(0, 100)).toContain("occurred");
+  expect(JSON.stringify(answer).length).toBeLessThan(500_000);
+  expect(checks).toHaveBeenCalledOnce();
 });

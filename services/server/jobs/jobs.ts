@@ -25,6 +25,7 @@ import {
   type KnownNames,
 } from "./admission.ts";
 import { dispatchChange, launchChange, registrationChange, scalingChange, stabilityChange } from "./changes.ts";
+import { isCostlyToCheck } from "./check-cost.ts";
 import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
@@ -39,12 +40,6 @@ import { driversOf, type NodeDrivers } from "./plugin-drivers.ts";
 import { type AdmissionPolicies, refusalOf, type Submitter } from "./policies.ts";
 import { humanBytes, refuseKindChange, refuseOverQuota, refuseSystemScaling } from "./refusals.ts";
 import { type Registered, scale, type Scaling } from "./scale.ts";
-
-/**
- * Jobs whose text is longer than this are checked in a separate process, because checking takes about 5 ms for every
- * 10,000 characters.
- */
-const LARGE_LENGTH = 50_000;
 
 export interface JobsPorts extends StatePorts, GatewayPorts {
   readonly parser: JobParser;
@@ -159,7 +154,7 @@ export class Jobs {
     body: string,
     wantsJob: boolean,
   ): Promise<Result<Omit<CheckedJob, "job"> & { readonly job: Job | undefined }>> {
-    const isLarge = body.length >= LARGE_LENGTH;
+    const isLarge = isCostlyToCheck(sent, body.length);
     const whole = { ...context, ...this.#ports.clusters, limits: this.#ports.limits };
     const checked = isLarge ? await this.#checkLarge(whole, body, wantsJob) : check(sent, whole, this.#known());
     if (!checked.ok) return checked;
