@@ -8,7 +8,10 @@ const ENVOY_CONFIG = "Further settings for Envoy, which are passed on to Consul.
 export const serviceMeanings: Readonly<Record<string, Meanings>> = {
   service: {
     "": "Registers a [service](../../services.md), so that others can find the allocation.",
-    name: ["The name of the service.", "`JOB-GROUP` or `JOB-GROUP-TASK`"],
+    name: [
+      "The name of the service. It may contain `${JOB}`, `${TASKGROUP}`, `${TASK}`, or `${BASE}` for all three.",
+      "`JOB-GROUP` or `JOB-GROUP-TASK`",
+    ],
     provider: "The catalog: `nomad` is built in, and `consul` is [Consul](../../consul.md).",
     cluster: "The name of the agent's `consul` block.",
     kind: "The kind of the service in Consul, such as `api-gateway`.",
