@@ -110,3 +110,21 @@ test("a single write skips only a few of the full log files that a task has crea
   log.close();
   expect(content()).toBe("aaa");
 });
+
+test("a single write fills only a few of the almost full log files that a task has created in advance", () => {
+  const log = new RotatingLog(rules(3, 100));
+  for (let index = 0; index < 100; index++) writeFileSync(join(folder, `t.stdout.${index}`), "x".repeat(99));
+  expect(log.write(Buffer.alloc(100)).written).toBeLessThan(10);
+  log.close();
+});
+
+test("surplus files are removed over several rotations, even if one of them cannot be removed", () => {
+  mkdirSync(join(folder, "t.stdout.0"));
+  for (let index = 1; index < 100; index++) writeFileSync(join(folder, `t.stdout.${index}`), "x");
+  const log = new RotatingLog(rules(2, 1));
+  expect(log.write(Buffer.from("a"))).toEqual({ written: 1 });
+  expect(logIndexes(folder, "t.stdout").length).toBeGreaterThan(50);
+  log.write(Buffer.from("bcde"));
+  log.close();
+  expect(logIndexes(folder, "t.stdout")).toEqual([0, 103, 104]);
+});

@@ -1,4 +1,4 @@
-import { closeSync, constants, fstatSync, openSync, rmSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, unlinkSync, writeSync } from "node:fs";
 import { platform } from "node:os";
 import { join } from "node:path";
 import { assert } from "#core/base";
@@ -17,10 +17,13 @@ export interface RotationRules {
 /** Tasks can write to the parent of the log folder, so a symbolic link in the place of that folder is not followed. */
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 /**
- * The maximum number of rotations in one write. Without it, a task could stall the writer by creating thousands of full
- * files under the next names of its log: each would cause a rotation, and every rotation reads the whole folder.
+ * The maximum number of rotations in one write, besides those that its size calls for. Without it, a task could stall
+ * the writer by creating thousands of full or almost full files under the next names of its log.
  */
 const ROTATIONS_AT_ONCE_MAX = 2;
+const ALREADY_FULL = "the next log files are already full; do not create them in the task";
+/** The maximum number of surplus files that one rotation removes. */
+const SURPLUS_AT_ONCE_MAX = 32;
 
 /**
  * Writes bytes to the file at `offset`, at most `room` of them, and returns how many. Errors of the file system are
@@ -42,6 +45,8 @@ export interface Appended {
  */
 export class RotatingLog {
   readonly #rules: RotationRules;
+  /** The files that were already too old at the start, for example because the number of files has been lowered. */
+  readonly #surplus: number[];
   #index: number;
   #descriptor: number | undefined;
   #folder: number | undefined;
@@ -50,7 +55,9 @@ export class RotatingLog {
   constructor(rules: RotationRules) {
     assert(rules.maxFiles >= 1 && rules.maxFileSizeBytes >= 1, "a log has at least one file of one byte");
     this.#rules = rules;
-    this.#index = logIndexes(rules.directory, rules.prefix).at(-1) ?? 0;
+    const indexes = logIndexes(rules.directory, rules.prefix);
+    this.#index = indexes.at(-1) ?? 0;
+    this.#surplus = indexes.filter((index) => index <= this.#index - rules.maxFiles);
   }
 
   /** Creates the current file, so that readers find one before the first byte. Errors of the file system are thrown. */
@@ -80,7 +87,9 @@ export class RotatingLog {
 
   write(bytes: Uint8Array): Appended {
     let written = 0;
+    const lastIndex = this.#index + Math.ceil(bytes.length / this.#rules.maxFileSizeBytes) + ROTATIONS_AT_ONCE_MAX;
     while (written < bytes.length) {
+      if (this.#index > lastIndex) return { written, error: new Error(ALREADY_FULL) };
       const left = bytes.length - written;
       const { written: count, error } = this.append((file, offset, room) =>
         writeSync(file, bytes, written, Math.min(room, left), offset),
@@ -103,8 +112,7 @@ export class RotatingLog {
       this.open();
       const { size, nlink } = fstatSync(this.#descriptor as number);
       if (size < this.#rules.maxFileSizeBytes && nlink > 0) return size;
-      if (rotations === ROTATIONS_AT_ONCE_MAX)
-        throw new Error("the next log files are already full; do not create them in the task");
+      if (rotations === ROTATIONS_AT_ONCE_MAX) throw new Error(ALREADY_FULL);
       this.#rotate();
     }
   }
@@ -115,13 +123,18 @@ export class RotatingLog {
     this.#removeOld();
   }
 
+  /** Removes files by name and never lists the folder, because the task decides how many files are in there. */
   #removeOld(): void {
-    const oldest = this.#index - this.#rules.maxFiles + 1;
-    for (const index of logIndexes(this.#rules.directory, this.#rules.prefix)) {
-      if (index >= oldest) continue;
-      unlinkSync(this.#path(index));
-      rmSync(this.#path(index, marksFileName), { force: true });
-    }
+    const expired = this.#index - this.#rules.maxFiles;
+    if (expired < 0) return;
+    for (const index of [...this.#surplus.splice(0, SURPLUS_AT_ONCE_MAX), expired])
+      for (const nameOf of [logFileName, marksFileName]) {
+        try {
+          unlinkSync(this.#path(index, nameOf));
+        } catch {
+          // The task may have removed the file or put a folder in its place. Neither must stop the output.
+        }
+      }
   }
 
   #closeFile(): void {
