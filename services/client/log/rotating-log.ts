@@ -3,6 +3,7 @@ import { platform } from "node:os";
 import { join } from "node:path";
 import { assert } from "#core/base";
 import { logFileName, logIndexes } from "./log-files.ts";
+import { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";
 import { marksFileName, TimeMarker } from "./time-marks.ts";
 
@@ -45,6 +46,7 @@ export interface Appended {
  */
 export class RotatingLog {
   readonly #rules: RotationRules;
+  readonly #pace: LogPace;
   /** The files that were already too old at the start, for example because the number of files has been lowered. */
   readonly #surplus: number[];
   #index: number;
@@ -52,9 +54,11 @@ export class RotatingLog {
   #folder: number | undefined;
   #marker: TimeMarker | undefined;
 
-  constructor(rules: RotationRules) {
+  /** `pace` is charged for the work that the log does between calls. Callers charge the calls themselves. */
+  constructor(rules: RotationRules, pace = new LogPace()) {
     assert(rules.maxFiles >= 1 && rules.maxFileSizeBytes >= 1, "a log has at least one file of one byte");
     this.#rules = rules;
+    this.#pace = pace;
     const indexes = logIndexes(rules.directory, rules.prefix);
     this.#index = indexes.at(-1) ?? 0;
     this.#surplus = indexes.filter((index) => index <= this.#index - rules.maxFiles);
@@ -65,7 +69,7 @@ export class RotatingLog {
     if (this.#descriptor !== undefined) return;
     this.#folder ??= openSync(this.#rules.directory, FOLDER_FLAGS);
     this.#descriptor = openRegular(this.#path(this.#index));
-    this.#marker = new TimeMarker(this.#path(this.#index, marksFileName));
+    this.#marker = new TimeMarker(this.#path(this.#index, marksFileName), this.#pace);
   }
 
   /** The number of bytes in the log, including files that have been removed. Errors of the file system are thrown. */

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, ftruncateSync, writeSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
+import type { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";
 
 /** Says that the bytes of a log file from `offset` up to the next mark were written at `timeMs`. */
@@ -31,12 +32,14 @@ export function marksFileName(prefix: string, index: number): string {
 /** Records when the bytes of one log file were written, so that logs can be merged although they contain no times. */
 export class TimeMarker {
   readonly #path: string;
+  readonly #pace: LogPace;
   #file: number | undefined;
   #closing: NodeJS.Timeout | undefined;
   #last: TimeMark = { offset: 0, timeMs: 0 };
 
-  constructor(path: string) {
+  constructor(path: string, pace: LogPace) {
     this.#path = path;
+    this.#pace = pace;
   }
 
   /** Call this before writing at `offset`, so that a reader who sees the bytes also sees their mark. */
@@ -60,7 +63,8 @@ export class TimeMarker {
   #append(isTruncated: boolean): void {
     if (this.#file === undefined) {
       this.#file = openRegular(this.#path);
-      this.#closing = setTimeout(() => this.close(), OPEN_MS).unref();
+      // Closing is slow if the task has made the file huge and deleted it.
+      this.#closing = setTimeout(() => this.#pace.charge(() => this.close()), OPEN_MS).unref();
     }
     if (isTruncated) ftruncateSync(this.#file);
     const { size } = fstatSync(this.#file);

@@ -25,6 +25,11 @@ const SUSPEND_MS = 5;
  */
 const BLOCKS_MAX = 25;
 const RECENT_LOOKS = 100;
+/**
+ * A wait counts once for each look that saw it, up to this number. The supervisor pauses a pipe after a long wait, so
+ * long waits would otherwise be too rare to reach `BLOCKS_MAX`.
+ */
+const BLOCKS_PER_WAIT_MAX = 3;
 /** A wait that outlasts this many looks is logged, and the costly search for its cause is then repeated only that often. */
 const STUCK_LOOKS = 30;
 const WARNED_MAX = 1000;
@@ -106,7 +111,7 @@ export class PipeGuard {
     if (splicers.length === 0 || lockWaitOf(pid)?.id !== wait.id) return;
     interrupt(splicers);
     // If the holder is not known, the owner answers for having passed its pipe on.
-    if (owner !== undefined) return this.#blame(holder ?? owner);
+    if (owner !== undefined) return this.#blame(holder ?? owner, Math.min(age + 1, BLOCKS_PER_WAIT_MAX));
     this.#logger.log("warn", "the supervisor could not open or close a locked pipe; interrupted the possible holders", {
       threads: splicers.map((splicer) => splicer.pid).join(","),
     });
@@ -149,12 +154,12 @@ export class PipeGuard {
     this.#logger.log("error", message, { hint: STUCK_ADVICE });
   }
 
-  #blame(runId: string): void {
+  #blame(runId: string, blocks: number): void {
     if (this.#warned.size >= WARNED_MAX) this.#warned.clear();
     if (!this.#warned.has(runId)) this.#report(runId, "the task was interrupted for a moment");
     this.#warned.add(runId);
     this.#blocks = this.#blocks.filter(({ look }) => this.#looks - look < RECENT_LOOKS);
-    this.#blocks.push({ runId, look: this.#looks });
+    for (let count = 0; count < blocks; count++) this.#blocks.push({ runId, look: this.#looks });
     if (this.#blocks.length >= BLOCKS_MAX) this.#killWorst();
   }
 

@@ -1,11 +1,15 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { RotatingLog } from "#client/log";
+import { linuxKernel } from "./kernel.ts";
 import { Pipe } from "./pipe.ts";
+import { Readiness } from "./readiness.ts";
 
-test("a pipe is closed even if a task keeps it from becoming empty", () => {
+test("a pipe is closed even if a task keeps it from becoming empty", async () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-pipe-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "pipe");
@@ -18,6 +22,40 @@ test("a pipe is closed even if a task keeps it from becoming empty", () => {
   const rules = { directory: join(folder, "missing"), prefix: "t", maxFiles: 1, maxFileSizeBytes: 1024 };
   const pipe = new Pipe(path, rules, undefined, refill);
   refill();
-  pipe.drainAndClose();
+  await pipe.drainAndClose();
   expect(writesLeft).toBeGreaterThan(0);
+});
+
+/** Opens a pipe whose log seems to need a second for each write. Pauses end only when the test advances the timers. */
+async function slowPipe(way: string) {
+  const directory = mkdtempSync(join(tmpdir(), "drover-pipe-"));
+  const path = join(directory, "pipe");
+  execFileSync("mkfifo", [path]);
+  const kernel = way === "splice" ? await linuxKernel() : undefined;
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  const appends = vi.spyOn(RotatingLog.prototype, "append");
+  vi.spyOn(performance, "now").mockImplementation(() => appends.mock.calls.length * 1000);
+  onTestFinished(() => {
+    vi.restoreAllMocks().useRealTimers();
+    rmSync(directory, { recursive: true });
+  });
+  const rules = { directory, prefix: "t", maxFiles: 1, maxFileSizeBytes: 1024 };
+  const pipe = new Pipe(path, rules, kernel && { kernel, readiness: new Readiness(kernel) }, () => undefined);
+  pipe.openLog();
+  return { pipe, path, logged: () => readFileSync(join(directory, "t.0"), "utf8") };
+}
+
+test.each(["splice", "socket"])("a pipe with a slow log pauses, and loses nothing (%s)", async (way) => {
+  const { pipe, path, logged } = await slowPipe(way);
+  writeFileSync(path, "a");
+  while (logged() === "") await sleep(1);
+  writeFileSync(path, "b");
+  await vi.advanceTimersByTimeAsync(100);
+  await sleep(30);
+  expect(logged()).toBe("a");
+  await vi.advanceTimersByTimeAsync(2000);
+  while (logged() === "a") await sleep(1);
+  writeFileSync(path, "c");
+  await Promise.all([pipe.drainAndClose(), vi.runAllTimersAsync()]);
+  expect(logged()).toBe("abc");
 });

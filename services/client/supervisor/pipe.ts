@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { Socket } from "node:net";
-import { RotatingLog } from "#client/log";
+import { LogPace, RotatingLog } from "#client/log";
 import { systemError } from "#client/process";
 import type { Kernel } from "./kernel.ts";
 import type { OutputRules } from "./protocol.ts";
@@ -12,11 +12,22 @@ const CHUNK_BYTES = 64 * 1024;
  * that still writes from blocking the supervisor.
  */
 const LAST_CHUNKS_MAX = 256;
+/** All pipes can share one buffer, because bytes are written in the turn in which they are read. */
+const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+/** The time after which a pipe is watched again if the system has refused that. */
+const WATCH_RETRY_MS = 1000;
 
 /** The system calls and the watcher that move output with splice(2), without copying it through this process. */
 export interface Mover {
   readonly kernel: Kernel;
   readonly readiness: Readiness;
+}
+
+/** Reads a pipe whenever it has output. While it is paused, the output stays in the pipe. */
+interface Flow {
+  pause(): void;
+  resume(): void;
+  destroy(): void;
 }
 
 type OnLost = (bytes: number, cause: string) => void;
@@ -28,21 +39,22 @@ type OnLost = (bytes: number, cause: string) => void;
  * this process, and those that it has read but not yet written are lost if it is killed.
  */
 export class Pipe {
+  readonly #pace = new LogPace();
   readonly #log: RotatingLog;
   readonly #hold: number;
   readonly #reader: number;
   readonly #mover: Mover | undefined;
-  readonly #stop: () => void;
+  readonly #flow: Flow;
   readonly #onLost: OnLost;
   #isClosed = false;
 
   constructor(path: string, rules: OutputRules, mover: Mover | undefined, onLost: OnLost) {
     this.#onLost = onLost;
     this.#mover = mover;
-    this.#log = new RotatingLog(rules);
+    this.#log = new RotatingLog(rules, this.#pace);
     this.#hold = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
     this.#reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    this.#stop = mover === undefined ? this.#readBySocket() : this.#moveWhenReady(mover);
+    this.#flow = mover === undefined ? this.#readBySocket() : this.#moveWhenReady(mover);
   }
 
   /** Creates the log file before the first byte arrives. Throws if that is not possible. */
@@ -51,29 +63,60 @@ export class Pipe {
   }
 
   /** Moves everything that is in the pipe now, and closes it. */
-  drainAndClose(): void {
+  async drainAndClose(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (let chunks = 0; chunks < LAST_CHUNKS_MAX && this.#takeSome() > 0; chunks++);
-    this.#stop();
+    this.#flow.pause();
+    for (let chunks = 0; chunks < LAST_CHUNKS_MAX && this.#pace.charge(() => this.#takeSome()) > 0; chunks++) {
+      const pause = this.#pace.pause();
+      if (pause) await pause;
+    }
+    this.#flow.destroy();
     closeSync(this.#hold);
     this.#log.close();
   }
 
-  #moveWhenReady(mover: Mover): () => void {
-    const unwatch = mover.readiness.watch(this.#reader, () => this.#takeSome() === CHUNK_BYTES);
-    return () => {
-      unwatch();
-      closeSync(this.#reader);
+  #moveWhenReady(mover: Mover): Flow {
+    const watch = () => mover.readiness.watch(this.#reader, () => this.#paced(() => this.#takeSome()) === CHUNK_BYTES);
+    let unwatch = watch();
+    return {
+      pause: () => unwatch(),
+      resume: () => {
+        unwatch = watch();
+      },
+      destroy: () => closeSync(this.#reader),
     };
   }
 
-  /** Reads through a socket, because a file stream would block a thread of the pool for each idle pipe. */
-  #readBySocket(): () => void {
-    const socket = new Socket({ fd: this.#reader, readable: true, writable: false });
-    socket.on("data", (chunk: Buffer) => this.#write(chunk));
-    socket.on("error", (error: Error) => this.#onLost(0, error.message));
-    return () => socket.destroy();
+  /**
+   * Reads through a socket, because a file stream would block a thread of the pool for each idle pipe. With `onread`, a
+   * paused socket does not read ahead.
+   */
+  #readBySocket(): Flow {
+    const callback = (count: number): boolean => {
+      this.#paced(() => this.#write(buffer.subarray(0, count)));
+      return true;
+    };
+    const options = { fd: this.#reader, readable: true, writable: false, onread: { buffer, callback } };
+    return new Socket(options).on("error", (error: Error) => this.#onLost(0, error.message));
+  }
+
+  #paced<T>(work: () => T): T {
+    const result = this.#pace.charge(work);
+    const pause = this.#pace.pause();
+    if (pause) {
+      this.#flow.pause();
+      void pause.then(() => this.#resume());
+    }
+    return result;
+  }
+
+  #resume(): void {
+    try {
+      if (!this.#isClosed) this.#flow.resume();
+    } catch {
+      setTimeout(() => this.#resume(), WATCH_RETRY_MS);
+    }
   }
 
   /** Moves at most one chunk of bytes out of the pipe, and returns how many. Returns 0 if there are none. */
@@ -95,14 +138,13 @@ export class Pipe {
    * bytes are dropped. The pipe is emptied either way, so the task does not block on it.
    */
   #copy(): number {
-    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-    const count = this.#read(buffer);
+    const count = this.#read();
     if (count > 0) this.#write(buffer.subarray(0, count));
     return count;
   }
 
   /** Returns the number of bytes that were read, or 0 if there are none left. */
-  #read(buffer: Buffer): number {
+  #read(): number {
     try {
       return readSync(this.#reader, buffer);
     } catch {

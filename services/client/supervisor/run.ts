@@ -76,7 +76,7 @@ export class Run {
   readonly #watcher: RunWatcher;
   readonly #mover: Mover | undefined;
   #record: RunRecord;
-  #pipes: Pipe[] = [];
+  readonly #pipes: Pipe[] = [];
   /** The child of the shell. For a container, this is the process that waits for it. */
   #task: ProcessIdentity | undefined;
   #containedTask: ProcessIdentity | undefined;
@@ -370,19 +370,16 @@ export class Run {
   async #clearAway(): Promise<void> {
     const { shell, cgroup, bundle } = this.#record;
     this.#isEnding = true;
-    this.#closePipes();
+    // A slow log is drained with pauses, which must not delay the kill.
+    const drained = Promise.all(this.#pipes.splice(0).map((pipe) => pipe.drainAndClose()));
     if (shell) (this.#hadGroup ? sendToRecentGroup : sendToGroup)(shell, SIGKILL);
     if (cgroup !== undefined && !(await removeCgroup(cgroup)))
       process.stderr.write(`some processes of the control group ${cgroup} cannot be killed\n`);
+    await drained;
     if (bundle === undefined) return;
     await rm(bundle, { recursive: true, force: true, maxRetries: 3 }).catch((error: unknown) =>
       process.stderr.write(`${bundle} cannot be removed: ${failureOf(error).message}\n`),
     );
-  }
-
-  #closePipes(): void {
-    for (const pipe of this.#pipes) pipe.drainAndClose();
-    this.#pipes = [];
   }
 
   #save(): Result<void> {

@@ -3,7 +3,7 @@ import type Docker from "dockerode";
 import { err, ok, type Result } from "#core/base";
 import type { Exit } from "#core/runner";
 import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } from "#client/driver/contract";
-import { RotatingLog } from "#client/log";
+import { LogPace, RotatingLog } from "#client/log";
 import {
   bootId,
   hasExited,
@@ -156,20 +156,23 @@ export class ContainerRun {
   async #keepCopying(stream: Stream): Promise<void> {
     const { daemon, watcher } = this.#parts;
     const { signal } = this.#following;
+    const pace = new LogPace();
     while (!signal.aborted) {
-      await this.#copy(stream, true, signal);
+      await this.#copy(stream, pace, true, signal);
+      await pace.pause();
       await daemon.pause(RETRY_MS, signal);
     }
     if (this.#detached.signal.aborted) return;
-    const copied = await this.#copy(stream, false, this.#detached.signal);
+    const copied = await this.#copy(stream, pace, false, this.#detached.signal);
     if (!copied.ok && !this.#detached.signal.aborted) watcher.noticed(copied.failure.message);
   }
 
-  async #copy(stream: Stream, follow: boolean, signal: AbortSignal): Promise<Result<void>> {
+  async #copy(stream: Stream, pace: LogPace, follow: boolean, signal: AbortSignal): Promise<Result<void>> {
     const { daemon, watcher } = this.#parts;
     const { containerId, logs, hasTerminal, [stream]: mark } = this.#record;
-    const log = new RotatingLog({ ...logs, prefix: `${logs.prefix}.${stream}` });
+    const log = pace.charge(() => new RotatingLog({ ...logs, prefix: `${logs.prefix}.${stream}` }, pace));
     try {
+      pace.charge(() => log.open());
       const copy = new LogCopy(log, mark, {
         save: (next) => this.#save({ [stream]: next }),
         missed: () =>
@@ -177,12 +180,15 @@ export class ContainerRun {
       });
       const query = { [stream]: true, follow, timestamps: true, ...(mark && { since: mark.second - 1 }) };
       const answer = await daemon.stream("GET", `/containers/${containerId}/logs`, query, signal);
-      for await (const messages of (hasTerminal ? terminalMessages : framedMessages)(answer)) copy.append(messages);
+      for await (const messages of (hasTerminal ? terminalMessages : framedMessages)(answer)) {
+        pace.charge(() => copy.append(messages));
+        await pace.pause();
+      }
       return ok(undefined);
     } catch (cause) {
       return daemonFailure(`copy the end of ${stream}`, cause);
     } finally {
-      log.close();
+      pace.charge(() => log.close());
     }
   }
 
