@@ -4,6 +4,8 @@ const FREE_MS = 0.5;
 const DEBT_MS_MAX = 250;
 /** The most that one piece of work is charged, because the whole process may have been suspended in the middle of it. */
 const CHARGE_MS_MAX = 10_000;
+/** A log pauses while more of its work than this waits in the background, because each piece holds a file descriptor. */
+const BACKLOG_MAX = 8;
 
 interface Pause {
   readonly durationMs: number;
@@ -20,7 +22,14 @@ const pauses: Pause[] = [];
  * call slow, for example by leaving a huge file to be removed. Meanwhile, the process serves no other task.
  */
 export class LogPace {
+  readonly #backlog = new Set<Promise<void>>();
   #debtMs = 0;
+
+  /** Counts work that continues in the background. */
+  track(work: Promise<void>): void {
+    this.#backlog.add(work);
+    void work.then(() => this.#backlog.delete(work));
+  }
 
   charge<T>(work: () => T): T {
     const beganMs = performance.now();
@@ -37,6 +46,7 @@ export class LogPace {
    * all slow logs together get at most half of the time, however many they are.
    */
   pause(): Promise<void> | undefined {
+    if (this.#backlog.size > BACKLOG_MAX) return Promise.race(this.#backlog).then(() => this.pause());
     if (this.#debtMs <= DEBT_MS_MAX) return undefined;
     const durationMs = Math.ceil(2 * (this.#debtMs - DEBT_MS_MAX));
     this.#debtMs = DEBT_MS_MAX;

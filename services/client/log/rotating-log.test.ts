@@ -6,13 +6,14 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { logIndexes, RotatingLog } from "#client/log";
+import { logIndexes, LogPace, RotatingLog } from "#client/log";
 
 let folder: string;
 beforeEach(() => {
@@ -128,3 +129,19 @@ test("surplus files are removed over several rotations, even if one of them cann
   log.close();
   expect(logIndexes(folder, "t.stdout")).toEqual([0, 103, 104]);
 });
+
+test.runIf(process.platform === "linux").each(["deleted", "expired"])(
+  "large %s files are freed in the background, and the log pauses if they pile up",
+  async (kind) => {
+    const pace = new LogPace();
+    const log = new RotatingLog(rules(1, 16), pace);
+    for (let index = 0; index < 12; index++) {
+      log.write(Buffer.from("a"));
+      truncateSync(join(folder, `t.stdout.${index}`), 2 ** 30);
+      if (kind === "deleted") rmSync(join(folder, `t.stdout.${index}`));
+    }
+    log.close();
+    await expect(pace.pause()).resolves.toBeUndefined();
+    expect(pace.pause()).toBeUndefined();
+  },
+);

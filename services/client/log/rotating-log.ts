@@ -1,7 +1,8 @@
-import { closeSync, constants, fstatSync, openSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, writeSync } from "node:fs";
 import { platform } from "node:os";
 import { join } from "node:path";
 import { assert } from "#core/base";
+import { closeFile, removeFile } from "./free-files.ts";
 import { logFileName, logIndexes } from "./log-files.ts";
 import { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";
@@ -134,7 +135,7 @@ export class RotatingLog {
     for (const index of [...this.#surplus.splice(0, SURPLUS_AT_ONCE_MAX), expired])
       for (const nameOf of [logFileName, marksFileName]) {
         try {
-          unlinkSync(this.#path(index, nameOf));
+          removeFile(this.#path(index, nameOf), this.#pace);
         } catch {
           // The task may have removed the file or put a folder in its place. Neither must stop the output.
         }
@@ -143,7 +144,7 @@ export class RotatingLog {
 
   #closeFile(): void {
     this.#marker?.close();
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    if (this.#descriptor !== undefined) closeFile(this.#descriptor, this.#pace);
     this.#descriptor = undefined;
   }
 

@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, ftruncateSync, writeSync } from "node:fs";
+import { fstatSync, writeSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
+import { closeFile, removeFile } from "./free-files.ts";
 import type { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";
 
@@ -56,17 +57,19 @@ export class TimeMarker {
 
   close(): void {
     clearTimeout(this.#closing);
-    if (this.#file !== undefined) closeSync(this.#file);
+    if (this.#file !== undefined) closeFile(this.#file, this.#pace);
     this.#file = undefined;
   }
 
   #append(isTruncated: boolean): void {
+    if (isTruncated) {
+      this.close();
+      removeFile(this.#path, this.#pace);
+    }
     if (this.#file === undefined) {
       this.#file = openRegular(this.#path);
-      // Closing is slow if the task has made the file huge and deleted it.
       this.#closing = setTimeout(() => this.#pace.charge(() => this.close()), OPEN_MS).unref();
     }
-    if (isTruncated) ftruncateSync(this.#file);
     const { size } = fstatSync(this.#file);
     const end = size - (size % MARK_BYTES);
     if (end <= FREE_BYTES + this.#last.offset / 4) writeSync(this.#file, encode(this.#last), 0, MARK_BYTES, end);

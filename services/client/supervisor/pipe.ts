@@ -73,7 +73,9 @@ export class Pipe {
     }
     this.#flow.destroy();
     closeSync(this.#hold);
-    this.#log.close();
+    this.#pace.charge(() => this.#log.close());
+    // A task must not escape its pause by restarting.
+    await this.#pace.pause();
   }
 
   #moveWhenReady(mover: Mover): Flow {

@@ -1,0 +1,36 @@
+/**
+ * The system frees a deleted file in the call that drops the last reference to it. That takes many seconds if a task has
+ * made the file huge or fragmented, so this call is made in the thread pool.
+ */
+import { close, closeSync, constants, fstatSync, openSync, unlinkSync } from "node:fs";
+import { platform } from "node:os";
+import type { LogPace } from "./log-pace.ts";
+
+const O_PATH = 0o10000000;
+/** Files up to this size are freed at once. */
+const TINY_BYTES = 64 * 1024;
+/** Files above this size have a queue of their own, so that they do not hold up ordinary rotations. */
+const LARGE_BYTES = 16 * 1024 * 1024;
+
+/** Each queue takes one thread of the pool, which leaves the others for the rest of the process. */
+const queues = { ordinary: Promise.resolve(), large: Promise.resolve() };
+
+export function closeFile(file: number, pace: LogPace): void {
+  const { nlink, size, blocks } = fstatSync(file);
+  const bytes = Math.max(size, blocks * 512);
+  if (nlink > 0 || bytes <= TINY_BYTES) return closeSync(file);
+  const kind = bytes > LARGE_BYTES ? "large" : "ordinary";
+  queues[kind] = queues[kind].then(() => new Promise((resolve) => close(file, () => resolve())));
+  pace.track(queues[kind]);
+}
+
+export function removeFile(path: string, pace: LogPace): void {
+  // Only Linux can hold a file without opening it, which matters because it may be a device.
+  if (platform() !== "linux") return unlinkSync(path);
+  const file = openSync(path, O_PATH | constants.O_NOFOLLOW);
+  try {
+    unlinkSync(path);
+  } finally {
+    closeFile(file, pace);
+  }
+}
