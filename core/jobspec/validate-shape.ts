@@ -18,10 +18,10 @@ const SHOWN_LENGTH = 100;
 type Step = readonly [key: string, value: unknown];
 
 /**
- * Limits every list, map and string in a group. It follows the values and not a list of fields, so that it also covers
+ * Limits every list, map and string in a job or group. It follows the values and not a list of fields, so that it also covers
  * the settings of all drivers and any field that is added later. Only the first oversized field is reported.
  */
-export function shapeProblems(subject: string, group: object): Problems {
+export function shapeProblems(subject: string, owner: object): Problems {
   const total = { blocks: 0, values: 0 };
   const path: Step[] = [];
   const excess = (size: number, most: number, what: string): string | undefined =>
@@ -46,16 +46,16 @@ export function shapeProblems(subject: string, group: object): Problems {
     }
     return problem;
   };
-  const problem = visit(group);
+  const problem = visit(owner);
   if (problem !== undefined) return [problem];
   return when(
     [
       total.blocks > GROUP_BLOCKS_MAX,
-      `${subject} may have at most ${GROUP_BLOCKS_MAX} blocks, including defaults, but has ${total.blocks}; split the group`,
+      `${subject} may have at most ${GROUP_BLOCKS_MAX} blocks, including defaults, but has ${total.blocks}; split it`,
     ],
     [
       total.values > GROUP_VALUES_MAX,
-      `${subject} may have at most ${GROUP_VALUES_MAX} values, including defaults, but has ${total.values}; split the group`,
+      `${subject} may have at most ${GROUP_VALUES_MAX} values, including defaults, but has ${total.values}; split it`,
     ],
   );
 }

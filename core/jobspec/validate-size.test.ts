@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import {
+  Constraint,
   ConsulConnect,
   ConsulProxy,
   ConsulSidecarService,
@@ -9,6 +10,7 @@ import {
   ParameterizedJobConfig,
   Service,
   ServiceCheck,
+  Spread,
   type Task,
   type TaskGroup,
   Template,
@@ -93,4 +95,23 @@ test("the network settings, which every allocation repeats, are limited", () => 
 
 test("the text of a template may be long", () => {
   expect(problems(withTask({ templates: [empty(Template, { embeddedTmpl: "x".repeat(1e6) })] }))).toBe("");
+});
+
+test("the fields of the job itself are limited too, except for its data", () => {
+  const constraints = names(1_025).map(() => empty(Constraint));
+  expect(problems({}, { constraints })).toContain("Job may have at most 1024 blocks in constraints");
+  expect(problems({}, { datacenters: ["*".repeat(20_000)] })).toContain("at most 16384 characters in datacenters");
+  const data = { meta: { text: "x".repeat(200_000) }, payload: new Uint8Array(16_384) };
+  expect(problems({}, { ...data, datacenters: names(1_000) })).toBe("");
+});
+
+test("the placement rules of a group are limited together with those of its job and tasks", () => {
+  const rules = (count: number, fields = {}) => ({ constraints: names(count).map(() => empty(Constraint, fields)) });
+  expect(problems(rules(512), rules(512))).toBe("");
+  expect(problems({ tasks: [sampleTask(rules(513))] }, rules(512))).toContain("at most 1024 constraints");
+  const long = rules(2, { rTarget: "1".repeat(100_000) });
+  expect(problems(long, long)).toContain("at most 262144 characters");
+  const distinct = rules(32, { operand: "distinct_property" });
+  expect(problems({ spreads: [empty(Spread)] }, distinct)).toContain("at most 32 spreads");
+  expect(problems({ spreads: [empty(Spread, { attribute: "x".repeat(5_000) })] })).toContain("at most 4096 characters");
 });

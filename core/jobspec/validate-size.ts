@@ -1,5 +1,6 @@
 import type { Job, NetworkResource, Port, Task, TaskGroup } from "#core/model";
 import { type Problems, quoted, when } from "./problems.ts";
+import { ruleSizeProblems } from "./validate-rule-size.ts";
 import { shapeProblems } from "./validate-shape.ts";
 
 /** The maximum number of tasks in a group. A node stores and reports all of them whenever one changes. */
@@ -20,8 +21,13 @@ const MOUNTS_PER_TASK_MAX = 256;
 /** The maximum size of the names and settings in a group's networks. The servers store a copy for every allocation. */
 const NETWORK_CHARACTERS_MAX = 16_384;
 
-/** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
 export function sizeProblems(job: Job): Problems {
+  const ownFields = { ...job, taskGroups: null, payload: null };
+  return [...shapeProblems("Job", ownFields), ...ruleSizeProblems(job), ...allocationProblems(job)];
+}
+
+/** Limits the work that a node does for an allocation in a single step, during which it cannot send heartbeats. */
+function allocationProblems(job: Job): Problems {
   const { metaOptional, metaRequired } = job.parameterizedJob ?? {};
   const jobKeys = new Set([...Object.keys(job.meta ?? {}), ...(metaOptional ?? []), ...(metaRequired ?? [])]).size;
   const jobCharacters = JSON.stringify([job.meta, metaOptional, metaRequired]).length;
