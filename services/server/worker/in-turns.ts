@@ -16,3 +16,16 @@ export async function inTurns<T>(
     endMs = clock.monotonicMs() + SLICE_MS;
   }
 }
+
+/** Runs steps while a condition holds. Returns undefined if some are left, in which case they can be continued later. */
+export function* stepsWhile<T>(
+  steps: Generator<undefined, T, undefined>,
+  mayContinue: () => boolean,
+): Generator<undefined, T | undefined, undefined> {
+  while (mayContinue()) {
+    const step = steps.next();
+    if (step.done) return step.value;
+    yield;
+  }
+  return undefined;
+}

@@ -1,6 +1,6 @@
 /**
  * Lets one worker schedule at a time. Two plans that are made at the same time would choose the same nodes, because the
- * resources of a plan are counted only once it is submitted.
+ * resources of a plan are counted only once it is submitted. A slow evaluation takes that risk to let others go first.
  */
 export class SchedulingLock {
   readonly #waiting: ((guard: Disposable) => void)[] = [];

@@ -1,11 +1,11 @@
-import { type Clock, failureOf, type Logger, type Random, type Result, uuidFrom } from "#core/base";
+import { type Clock, failureOf, type Logger, ok, type Random, type Result, uuidFrom } from "#core/base";
 import type { Evaluation } from "#core/model";
 import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
 import type { Store, UsageChanges } from "#core/store";
-import { inTurns } from "./in-turns.ts";
+import { inTurns, stepsWhile } from "./in-turns.ts";
 import type { PlanOutcome, SubmittedPlan } from "./plan-applier.ts";
-import type { SchedulingLock } from "./scheduling-lock.ts";
+import { SchedulingLock } from "./scheduling-lock.ts";
 
 /** The maximum number of attempts to schedule an evaluation, by job type. After progress, the count starts again. */
 const ATTEMPTS_MAX: ReadonlyMap<string, number> = new Map([
@@ -15,6 +15,11 @@ const ATTEMPTS_MAX: ReadonlyMap<string, number> = new Map([
   ["sysbatch", 2],
 ]);
 export const JOB_TYPES = [...ATTEMPTS_MAX.keys()];
+
+/** The time for which an evaluation may keep the others waiting. After that it continues in the background. */
+const EXCLUSIVE_MS = 500;
+/** Further attempts get more time, so that a large job does not lose its nodes to faster ones again and again. */
+const RETRY_EXCLUSIVE_MS = 1500;
 
 /** The functions of the leader and the plan applier that a worker uses. */
 export interface WorkerPorts {
@@ -36,9 +41,15 @@ export interface WorkerPorts {
   readonly logger: Logger;
 }
 
-/** A worker processes one evaluation at a time. Call `wake` whenever there may be work. */
+/**
+ * A worker processes one evaluation at a time, but leaves slow ones to continue in the background. Their number is
+ * limited, because each has had the lock for `EXCLUSIVE_MS`, and ends when the broker takes it back. Call `wake`
+ * whenever there may be work.
+ */
 export class Worker {
   readonly #ports: WorkerPorts;
+  /** Evaluations in the background take turns, so that together they slow the server down no more than one does. */
+  readonly #backgroundLock = new SchedulingLock();
   #isRunning = false;
 
   constructor(ports: WorkerPorts) {
@@ -52,16 +63,24 @@ export class Worker {
   wake(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    void this.#run().finally(() => (this.#isRunning = false));
+    void this.#run();
   }
 
   async #run(): Promise<void> {
     await this.#ports.nextTurn();
     for (let delivery = this.#next(); delivery !== undefined; delivery = this.#next()) {
-      const isDone = await this.#process(delivery).catch((error: unknown) => this.#threw(delivery.evaluation, error));
-      if (isDone) this.#ports.ack(delivery);
-      else this.#ports.nack(delivery);
+      await new Promise<void>((moveOn) => void this.#settle(delivery, moveOn).finally(moveOn));
     }
+    this.#isRunning = false;
+  }
+
+  async #settle(delivery: Delivery, moveOn: () => void): Promise<void> {
+    const { evaluation } = delivery;
+    const isDone = await this.#process(delivery, moveOn).catch((error: unknown) => this.#threw(evaluation, error));
+    if (isDone) this.#ports.ack(delivery);
+    else this.#ports.nack(delivery);
+    // The next evaluation of the same job is ready now, and this worker may have run out of other work.
+    this.wake();
   }
 
   #next(): Delivery | undefined {
@@ -69,12 +88,12 @@ export class Worker {
   }
 
   /** Schedules an evaluation until nothing more can be done. Returns false if it must be handed out again. */
-  async #process(delivery: Delivery): Promise<boolean> {
+  async #process(delivery: Delivery, moveOn: () => void): Promise<boolean> {
     const { evaluation } = delivery;
     const attemptsMax = ATTEMPTS_MAX.get(evaluation.type) ?? 1;
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, exclusiveMs = EXCLUSIVE_MS; ; attempt++, exclusiveMs = RETRY_EXCLUSIVE_MS) {
       if (!this.#ports.holds(delivery)) return false;
-      const outcome = await this.#attempt(evaluation);
+      const outcome = await this.#attempt(delivery, exclusiveMs, moveOn);
       if (!outcome.ok) return this.#failed(evaluation, outcome.failure.message);
       if (outcome.value === "complete") return true;
       if (outcome.value === "progress") attempt = 0;
@@ -82,16 +101,36 @@ export class Worker {
     }
   }
 
-  async #attempt(evaluation: Evaluation): Promise<Result<PlanOutcome>> {
-    const guard = await this.#ports.schedulingLock.acquire();
+  async #attempt(delivery: Delivery, exclusiveMs: number, moveOn: () => void): Promise<Result<PlanOutcome>> {
+    const { evaluation } = delivery;
+    const { store, random, clock, inFlight, stepBegan, schedulingLock } = this.#ports;
+    let guard = await schedulingLock.acquire();
     // Keep the store from reusing slots. The decision refers to them until the last entry of the plan is encoded.
-    const held = this.#ports.store().hold();
+    const held = store().hold();
     try {
       // Read the index before scheduling. If a node gains room after the scheduler has looked at it, that change then
       // has a later index, and unblocks the evaluation.
-      const snapshotIndex = this.#ports.store().lastIndex;
+      const snapshotIndex = store().lastIndex;
       await this.#ports.nextTurn();
-      const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
+      stepBegan?.(evaluation, "schedule");
+      const isWanted = this.#whileWanted(delivery);
+      const steps = scheduleInSteps(evaluation, { store: store(), random, nowMs: clock.nowMs(), inFlight: inFlight() });
+      const endMs = clock.monotonicMs() + exclusiveMs;
+      let decision = await inTurns(
+        stepsWhile(steps, () => clock.monotonicMs() < endMs),
+        this.#ports,
+      );
+      const isSlow = decision === undefined;
+      if (decision === undefined) {
+        guard[Symbol.dispose]();
+        moveOn();
+        decision = await inTurns(stepsWhile(steps, isWanted), { clock, nextTurn: () => this.#nextBackgroundTurn() });
+        // The check needs the lock again. It refuses the nodes that other plans have filled in the meantime.
+        guard = await schedulingLock.acquire();
+        if (decision === undefined || !isWanted()) return ok("progress");
+      }
+      stepBegan?.(evaluation, "check");
+      const verdict = await inTurns(checkPlanInSteps(store(), decision, inFlight()), this.#ports);
       const finished = this.#finished(evaluation, decision, snapshotIndex);
       const submitted = this.#ports.submit({ evaluation, decision, verdict, finished, snapshotIndex });
       const { id: evalId, namespace, jobId, triggeredBy } = evaluation;
@@ -99,21 +138,30 @@ export class Worker {
       this.#ports.logger.log("debug", "a plan is submitted", { evalId, namespace, jobId, triggeredBy, ...counts });
       // Other workers may schedule while this plan is written, because its resources are counted from now on.
       guard[Symbol.dispose]();
-      return await submitted;
+      const outcome = await submitted;
+      // Conflicts are to be expected after letting others go first, so they are no reason to give up.
+      return isSlow && outcome.ok && outcome.value === "stuck" ? ok("progress") : outcome;
     } finally {
       guard[Symbol.dispose]();
       held[Symbol.dispose]();
     }
   }
 
-  *#plan(evaluation: Evaluation): Generator<undefined, Pick<SubmittedPlan, "decision" | "verdict">, undefined> {
-    const { store, random, clock, inFlight, stepBegan } = this.#ports;
-    stepBegan?.(evaluation, "schedule");
-    const input = { store: store(), random, nowMs: clock.nowMs(), inFlight: inFlight() };
-    const decision = yield* scheduleInSteps(evaluation, input);
-    stepBegan?.(evaluation, "check");
-    yield;
-    return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
+  /**
+   * Returns a function that says whether an attempt that begins now is still of use. A new version of the job does not
+   * end it, because a job that changes often would then never be placed.
+   */
+  #whileWanted(delivery: Delivery): () => boolean {
+    const { namespace, jobId } = delivery.evaluation;
+    const isStopped = (): boolean => this.#ports.store().job(namespace, jobId)?.stop ?? true;
+    const wasStopped = isStopped();
+    return () => this.#ports.holds(delivery) && isStopped() === wasStopped;
+  }
+
+  async #nextBackgroundTurn(): Promise<void> {
+    const guard = await this.#backgroundLock.acquire();
+    await this.#ports.nextTurn();
+    guard[Symbol.dispose]();
   }
 
   /** Exceptions are only logged, because one that a stored job causes would crash each new leader in turn. */
