@@ -47,7 +47,7 @@ function listedClasses({ classEligibility }: Decision): Record<string, boolean> 
 function explained(failures: Decision["failures"]): Record<string, AllocMetric> {
   let length = 0;
   const entries = [...failures].map(([group, metric]): [string, AllocMetric] => {
-    length += JSON.stringify(metric).length;
+    if (length <= EXPLANATIONS_LENGTH_MAX) length += JSON.stringify(metric).length;
     const { nodesEvaluated, nodesFiltered, nodesExhausted, coalescedFailures } = metric;
     const counts = { nodesEvaluated, nodesFiltered, nodesExhausted, coalescedFailures };
     return [group, length <= EXPLANATIONS_LENGTH_MAX ? withTotals(metric) : empty(AllocMetric, counts)];
