@@ -27,10 +27,19 @@ test.each([1, 4, 50])("%d slow logs leave about half of the time to the others",
   expect(freeTurns).toBeLessThan(1400);
 });
 
+test("a single stall of the disk causes no pause, but a second long call does", () => {
+  const pace = new LogPace();
+  const pauses = [6000, 6000].map((costMs) => {
+    pace.charge(() => vi.advanceTimersByTime(costMs));
+    return pace.pause() !== undefined;
+  });
+  expect(pauses).toEqual([false, true]);
+});
+
 test("a log with one hiccup does not wait for all slow logs", async () => {
   const paces = [2000, 2000, 2000, 300].map((costMs) => {
     const pace = new LogPace();
-    pace.charge(() => vi.advanceTimersByTime(costMs));
+    for (let call = 0; call < 10; call++) pace.charge(() => vi.advanceTimersByTime(costMs / 10));
     return pace;
   });
   const resumed: number[] = [];

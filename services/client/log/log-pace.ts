@@ -4,6 +4,8 @@ const FREE_MS = 0.5;
 const DEBT_MS_MAX = 250;
 /** The most that one piece of work is charged, because the whole process may have been suspended in the middle of it. */
 const CHARGE_MS_MAX = 10_000;
+/** One long call in this time is not charged, because a stalled disk hits whichever log happens to be written. */
+const PARDON_INTERVAL_MS = 60_000;
 /** A log pauses while more of its work than this waits in the background, because each piece holds a file descriptor. */
 const BACKLOG_MAX = 8;
 
@@ -24,6 +26,7 @@ const pauses: Pause[] = [];
 export class LogPace {
   readonly #backlog = new Set<Promise<void>>();
   #debtMs = 0;
+  #nextPardonMs = 0;
 
   /** Counts work that continues in the background. */
   track(work: Promise<void>): void {
@@ -37,7 +40,9 @@ export class LogPace {
       return work();
     } finally {
       const tookMs = Math.min(performance.now() - beganMs, CHARGE_MS_MAX);
-      this.#debtMs = Math.max(0, this.#debtMs + tookMs - FREE_MS);
+      if (tookMs > DEBT_MS_MAX && beganMs >= this.#nextPardonMs)
+        this.#nextPardonMs = performance.now() + PARDON_INTERVAL_MS;
+      else this.#debtMs = Math.max(0, this.#debtMs + tookMs - FREE_MS);
     }
   }
 

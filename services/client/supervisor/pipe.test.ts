@@ -47,15 +47,18 @@ async function slowPipe(way: string) {
 
 test.each(["splice", "socket"])("a pipe with a slow log pauses, and loses nothing (%s)", async (way) => {
   const { pipe, path, logged } = await slowPipe(way);
-  writeFileSync(path, "a");
-  while (logged() === "") await sleep(1);
+  // The first slow write is not charged.
+  for (const expected of ["a", "aa"]) {
+    writeFileSync(path, "a");
+    while (logged() !== expected) await sleep(1);
+  }
   writeFileSync(path, "b");
   await vi.advanceTimersByTimeAsync(100);
   await sleep(30);
-  expect(logged()).toBe("a");
+  expect(logged()).toBe("aa");
   await vi.advanceTimersByTimeAsync(2000);
-  while (logged() === "a") await sleep(1);
+  while (logged() === "aa") await sleep(1);
   writeFileSync(path, "c");
   await Promise.all([pipe.drainAndClose(), vi.runAllTimersAsync()]);
-  expect(logged()).toBe("abc");
+  expect(logged()).toBe("aabc");
 });
