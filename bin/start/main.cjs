@@ -107,6 +107,8 @@ async function leave(agent, folder, force) {
 async function main(argv) {
   // Ignore errors from writing to a closed terminal, which would otherwise crash the script before it has cleaned up.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
+  // Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+  process.on("SIGUSR1", () => {});
   const signal = { name: undefined };
   const force = { now: false };
   const interrupted = new AbortController();

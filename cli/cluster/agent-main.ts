@@ -12,5 +12,7 @@ process.on("message", (ports: readonly number[]) => {
 });
 // The agents must not outlive a cluster that was killed.
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
+// Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+process.on("SIGUSR1", () => {});
 process.channel?.unref();
 createRequire(import.meta.url)("../../../bin/drover");

@@ -15,6 +15,8 @@ parentPort.postMessage("started");`;
 export function answerRequests(answer: (request: never) => object): void {
   const send = process.send?.bind(process);
   assert(send !== undefined, "this module runs in a worker process");
+  // Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+  process.on("SIGUSR1", () => {});
   process.on("message", (request) => send(answer(request as never)));
   const guard = new Worker(GUARD, { eval: true, execArgv: [], workerData: process.ppid });
   // A main thread that is already busy would not notice if the guard failed to start.

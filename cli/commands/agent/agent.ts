@@ -146,6 +146,11 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   // therefore exits on SIGHUP, unless it has certificates to reload.
   const reloads = !options.isDev || opened.value.tls !== undefined;
   if (reloads) process.on("SIGHUP", () => void opened.value.reload());
+  // Nomad's agent prints its metrics on SIGUSR1.
+  for (const signal of ["SIGUSR1", "SIGUSR2"])
+    process.on(signal, () =>
+      logger.log("info", `${signal} is ignored`, { hint: "`drover operator metrics` prints the metrics" }),
+    );
   const ended = signals(reloads ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
   const stop = (reason: Failure): void => {
     context.io.err(`The agent stops: ${reason.message}\n${reason.hint === undefined ? "" : `hint: ${reason.hint}\n`}`);

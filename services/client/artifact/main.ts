@@ -29,6 +29,8 @@ function reportAfter(delayMs: number): void {
 
 // The download must not outlive its agent, because the next agent starts it again.
 process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
+// Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+process.on("SIGUSR1", () => {});
 process.on("uncaughtException", fail);
 process.on("message", (order: Order) => {
   if (!process.connected) return;

@@ -22,7 +22,8 @@ process.chdir("/");
 process.title = SUPERVISOR_TITLE;
 // The log may be on a full disk. A failed write must not end the process that holds the pipes.
 process.stderr.on("error", () => {});
-for (const signal of ["SIGHUP", "SIGINT", "SIGPIPE"] as const) process.on(signal, () => {});
+// Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+for (const signal of ["SIGHUP", "SIGINT", "SIGPIPE", "SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => {});
 
 // The process kills itself, because an orderly exit would wait up to a second for the thread that watches the pipes.
 await new Supervisor(places, await findMover(), () => process.kill(process.pid, "SIGKILL")).open();

@@ -22,7 +22,8 @@ const directory = process.argv[2];
 assert(directory !== undefined, "usage: watchdog-main.js DIRECTORY");
 closeInherited();
 process.title = "drover-watchdog";
-for (const signal of ["SIGHUP", "SIGINT"] as const) process.on(signal, () => {});
+// Without a listener, SIGUSR1 would open Node's debugger, in which any local user can run code.
+for (const signal of ["SIGHUP", "SIGINT", "SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => {});
 
 const watchdog = new Watchdog();
 const agents = new Set<Socket>();

@@ -179,6 +179,14 @@ test("a reload changes the log level, names what needs a restart, and survives a
   expect(client.isAlive).toBe(true);
 });
 
+test("SIGUSR1 does not open Node's debugger, and SIGUSR2 does not end the agent", async () => {
+  for (const signal of ["SIGUSR1", "SIGUSR2"] as const) {
+    client.signal(signal);
+    await until("the signal is logged", () => client.output.includes(`${signal} is ignored`));
+  }
+  expect([client.isAlive, client.output.includes("Debugger")]).toEqual([true, false]);
+});
+
 test("commands show the state of a client, the use of the pools, and tasks with too much memory", async () => {
   const [state, pools, advice, completed] = await Promise.all([
     drover(["operator", "client-state", join(region.folder, "client")], region.folder),
