@@ -36,7 +36,7 @@ test("a single stall of the disk causes no pause, but a second long call does", 
   expect(pauses).toEqual([false, true]);
 });
 
-test("a log with one hiccup does not wait for all slow logs", async () => {
+test("a log with one hiccup does not wait for slow logs", async () => {
   const paces = [2000, 2000, 2000, 300].map((costMs) => {
     const pace = new LogPace();
     for (let call = 0; call < 10; call++) pace.charge(() => vi.advanceTimersByTime(costMs / 10));
@@ -45,5 +45,5 @@ test("a log with one hiccup does not wait for all slow logs", async () => {
   const resumed: number[] = [];
   for (const [index, pace] of paces.entries()) void pace.pause()?.then(() => resumed.push(index));
   await vi.runAllTimersAsync();
-  expect(resumed).toEqual([0, 3, 1, 2]);
+  expect(resumed).toEqual([3, 0, 1, 2]);
 });

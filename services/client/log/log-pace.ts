@@ -1,5 +1,5 @@
 /** The time that each piece of work gets for free. Writing a chunk of output to an ordinary log takes far less. */
-const FREE_MS = 0.5;
+const UNCHARGED_MS = 0.5;
 /** The time that a log may owe without a pause. It covers rotations and the hiccups of a busy machine. */
 const DEBT_MS_MAX = 250;
 /** The most that one piece of work is charged, because the whole process may have been suspended in the middle of it. */
@@ -8,11 +8,11 @@ const CHARGE_MS_MAX = 10_000;
 const PARDON_INTERVAL_MS = 60_000;
 /** A log pauses while more of its work than this waits in the background, because each piece holds a file descriptor. */
 const BACKLOG_MAX = 8;
+/** Pauses take turns in slices of this length, so that a short one does not wait for the end of a long one. */
+const SLICE_MS = 25;
 
 interface Pause {
-  readonly durationMs: number;
-  /** Pauses run in this order. A short one overtakes long ones, but not for ever. */
-  readonly rank: number;
+  readonly remainingMs: number;
   readonly end: () => void;
 }
 
@@ -42,31 +42,33 @@ export class LogPace {
       const tookMs = Math.min(performance.now() - beganMs, CHARGE_MS_MAX);
       if (tookMs > DEBT_MS_MAX && beganMs >= this.#nextPardonMs)
         this.#nextPardonMs = performance.now() + PARDON_INTERVAL_MS;
-      else this.#debtMs = Math.max(0, this.#debtMs + tookMs - FREE_MS);
+      else this.#debtMs = Math.max(0, this.#debtMs + tookMs - UNCHARGED_MS);
     }
   }
 
   /**
-   * Begins a pause if one is due, and returns its end. Pauses last twice the excess time and run one after another, so
+   * Begins a pause if one is due, and returns its end. Pauses last twice the excess time and take turns, so
    * all slow logs together get at most half of the time, however many they are.
    */
   pause(): Promise<void> | undefined {
     if (this.#backlog.size > BACKLOG_MAX) return Promise.race(this.#backlog).then(() => this.pause());
     if (this.#debtMs <= DEBT_MS_MAX) return undefined;
-    const durationMs = Math.ceil(2 * (this.#debtMs - DEBT_MS_MAX));
+    const remainingMs = Math.ceil(2 * (this.#debtMs - DEBT_MS_MAX));
     this.#debtMs = DEBT_MS_MAX;
     return new Promise((end) => {
-      const rank = (pauses[0]?.rank ?? 0) + durationMs;
-      pauses.splice(pauses.findLastIndex((other) => other.rank <= rank) + 1, 0, { durationMs, rank, end });
-      if (pauses.length === 1) runPauses();
+      if (pauses.push({ remainingMs, end }) === 1) runPauses();
     });
   }
 }
 
 function runPauses(): void {
   if (pauses[0] === undefined) return;
-  setTimeout(() => {
-    pauses.shift()?.end();
+  const { remainingMs, end } = pauses[0];
+  const next = (): void => {
+    pauses.shift();
+    if (remainingMs > SLICE_MS) pauses.push({ remainingMs: remainingMs - SLICE_MS, end });
+    else end();
     runPauses();
-  }, pauses[0].durationMs).unref();
+  };
+  setTimeout(next, Math.min(remainingMs, SLICE_MS)).unref();
 }

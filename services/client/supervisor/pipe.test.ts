@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { RotatingLog } from "#client/log";
 import { linuxKernel } from "./kernel.ts";
 import { Pipe } from "./pipe.ts";
 import { Readiness } from "./readiness.ts";
@@ -26,15 +25,13 @@ test("a pipe is closed even if a task keeps it from becoming empty", async () =>
   expect(writesLeft).toBeGreaterThan(0);
 });
 
-/** Opens a pipe whose log seems to need a second for each write. Pauses end only when the test advances the timers. */
+/** Opens a pipe whose log seems to need a second for each byte. Pauses end only when the test advances the timers. */
 async function slowPipe(way: string) {
   const directory = mkdtempSync(join(tmpdir(), "drover-pipe-"));
   const path = join(directory, "pipe");
   execFileSync("mkfifo", [path]);
   const kernel = way === "splice" ? await linuxKernel() : undefined;
   vi.useFakeTimers({ toFake: ["setTimeout"] });
-  const appends = vi.spyOn(RotatingLog.prototype, "append");
-  vi.spyOn(performance, "now").mockImplementation(() => appends.mock.calls.length * 1000);
   onTestFinished(() => {
     vi.restoreAllMocks().useRealTimers();
     rmSync(directory, { recursive: true });
@@ -42,13 +39,16 @@ async function slowPipe(way: string) {
   const rules = { directory, prefix: "t", maxFiles: 1, maxFileSizeBytes: 1024 };
   const pipe = new Pipe(path, rules, kernel && { kernel, readiness: new Readiness(kernel) }, () => undefined);
   pipe.openLog();
-  return { pipe, path, logged: () => readFileSync(join(directory, "t.0"), "utf8") };
+  const logged = (): string => readFileSync(join(directory, "t.0"), "utf8");
+  vi.spyOn(performance, "now").mockImplementation(() => logged().length * 1000);
+  return { pipe, path, logged };
 }
 
 test.each(["splice", "socket"])("a pipe with a slow log pauses, and loses nothing (%s)", async (way) => {
   const { pipe, path, logged } = await slowPipe(way);
   // The first slow write is not charged.
   for (const expected of ["a", "aa"]) {
+    await vi.advanceTimersByTimeAsync(100);
     writeFileSync(path, "a");
     while (logged() !== expected) await sleep(1);
   }

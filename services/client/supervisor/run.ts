@@ -366,7 +366,7 @@ export class Run {
     this.#watcher.exited(this);
   }
 
-  /** Reads the remaining output of the task, and then kills what is left of its process group and its control group. */
+  /** Reads the remaining output of the task, and kills what is left of its process group and its control group. */
   async #clearAway(): Promise<void> {
     const { shell, cgroup, bundle } = this.#record;
     this.#isEnding = true;
