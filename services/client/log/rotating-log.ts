@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, writeSync } from "node:fs";
 import { platform } from "node:os";
 import { join } from "node:path";
-import { assert } from "#core/base";
+import { assert, failureOf, meansOutOfFiles } from "#core/base";
 import { closeFile, removeFile } from "./free-files.ts";
 import { logFileName, logIndexes } from "./log-files.ts";
 import { LogPace } from "./log-pace.ts";
@@ -48,7 +48,7 @@ export interface Appended {
 export class RotatingLog {
   readonly #rules: RotationRules;
   readonly #pace: LogPace;
-  /** The files that were already too old at the start, for example because the number of files has been lowered. */
+  /** The files that are overdue for removal, for example because the number of files has been lowered. */
   readonly #surplus: number[];
   #index: number;
   #descriptor: number | undefined;
@@ -136,8 +136,9 @@ export class RotatingLog {
       for (const nameOf of [logFileName, marksFileName]) {
         try {
           removeFile(this.#path(index, nameOf), this.#pace);
-        } catch {
+        } catch (error) {
           // The task may have removed the file or put a folder in its place. Neither must stop the output.
+          if (nameOf === logFileName && meansOutOfFiles(failureOf(error).message)) this.#surplus.push(index);
         }
       }
   }
