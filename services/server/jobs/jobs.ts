@@ -154,9 +154,9 @@ export class Jobs {
     body: string,
     wantsJob: boolean,
   ): Promise<Result<Omit<CheckedJob, "job"> & { readonly job: Job | undefined }>> {
-    const isLarge = isCostlyToCheck(sent, body.length);
+    const isCostly = isCostlyToCheck(sent, body.length);
     const whole = { ...context, ...this.#ports.clusters, limits: this.#ports.limits };
-    const checked = isLarge ? await this.#checkLarge(whole, body, wantsJob) : check(sent, whole, this.#known());
+    const checked = isCostly ? await this.#checkLarge(whole, body, wantsJob) : check(sent, whole, this.#known());
     if (!checked.ok) return checked;
     const { job, errorText } = checked.value;
     if (job === undefined || errorText !== "") return ok({ ...checked.value, job: undefined });
