@@ -1,4 +1,4 @@
-import { type Clock, failureOf, type Logger, ok, type Random, type Result, uuidFrom } from "#core/base";
+import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, uuidFrom } from "#core/base";
 import type { Evaluation } from "#core/model";
 import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
@@ -7,7 +7,7 @@ import { inTurns, stepsWhile } from "./in-turns.ts";
 import type { PlanOutcome, SubmittedPlan } from "./plan-applier.ts";
 import { SchedulingLock } from "./scheduling-lock.ts";
 
-/** The maximum number of attempts to schedule an evaluation, by job type. After progress, the count starts again. */
+/** The maximum number of attempts to schedule an evaluation, by job type. Progress or a slow attempt resets the count. */
 const ATTEMPTS_MAX: ReadonlyMap<string, number> = new Map([
   ["service", 5],
   ["batch", 2],
@@ -20,6 +20,8 @@ export const JOB_TYPES = [...ATTEMPTS_MAX.keys()];
 const EXCLUSIVE_MS = 500;
 /** Further attempts get more time, so that a large job does not lose its nodes to faster ones again and again. */
 const RETRY_EXCLUSIVE_MS = 1500;
+
+const TAKEN_BACK = "scheduling has taken too long or the leader has changed; if this recurs, split the job";
 
 /** The functions of the leader and the plan applier that a worker uses. */
 export interface WorkerPorts {
@@ -48,7 +50,7 @@ export interface WorkerPorts {
  */
 export class Worker {
   readonly #ports: WorkerPorts;
-  /** Evaluations in the background take turns, so that together they slow the server down no more than one does. */
+  /** This worker's slow evaluations take turns, so that together they slow the server down no more than one does. */
   readonly #backgroundLock = new SchedulingLock();
   #isRunning = false;
 
@@ -127,6 +129,7 @@ export class Worker {
         decision = await inTurns(stepsWhile(steps, isWanted), { clock, nextTurn: () => this.#nextBackgroundTurn() });
         // The check needs the lock again. It refuses the nodes that other plans have filled in the meantime.
         guard = await schedulingLock.acquire();
+        if (!this.#ports.holds(delivery)) return err("timeout", TAKEN_BACK);
         if (decision === undefined || !isWanted()) return ok("progress");
       }
       stepBegan?.(evaluation, "check");
