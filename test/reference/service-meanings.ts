@@ -9,7 +9,7 @@ export const serviceMeanings: Readonly<Record<string, Meanings>> = {
   service: {
     "": "Registers a [service](../../services.md), so that others can find the allocation.",
     name: [
-      "The name of the service. It may contain `${JOB}`, `${TASKGROUP}`, `${TASK}`, or `${BASE}` for all three.",
+      "The name of the service. It may contain `${JOB}`, `${TASKGROUP}`, `${TASK}`, or `${BASE}` for all three. In a group, `${TASK}` is the word `group`.",
       "`JOB-GROUP` or `JOB-GROUP-TASK`",
     ],
     provider: "The catalog: `nomad` is built in, and `consul` is [Consul](../../consul.md).",

@@ -46,8 +46,10 @@ export function missingArgument({ flags }: Context): string {
   return flags.bool("job") ? "A job ID is required" : "An allocation ID is required";
 }
 
-/** Finds the allocation that the argument of a command refers to. */
-/** With `-job`, the argument names a job. Commands that only read pass `findJob`, which accepts any unique prefix. */
+/**
+ * Finds the allocation that the argument of a command refers to. With `-job`, the argument names a job. Commands that
+ * only read pass `findJob`, which accepts any unique prefix.
+ */
 export async function chooseAllocation(
   context: Context,
   wanted: string,

@@ -49,7 +49,7 @@ export const command: Command = {
     { name: "reschedule", type: "bool", help: "Replaces the allocations instead of restarting their tasks." },
     { name: "task", type: "list", value: "task", help: "Restarts only this task. May be repeated." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
-    { name: "yes", type: "bool", help: "Continues without asking, even if a batch fails." },
+    { name: "yes", type: "bool", help: "Continues with the next batch without asking, even if a batch fails." },
   ],
   run,
 };
