@@ -192,8 +192,13 @@ suite("a task of a driver plugin", () => {
     expect(isSame(unconfirmed)).toBe(false);
     await node.agent.call("/v1/job/hanging", undefined, "DELETE");
     await node.allocation("hanging", "complete");
-    await until("the task runs again", async () => Number(await node.read(lost, "main/pid")) !== first.pid);
-    await node.allocation("lost", "running");
+    // A start that the agent has not yet confirmed would be repeated without using up a restart.
+    await until(
+      "the second start is reported",
+      async () =>
+        eventLines(await node.allocation("lost", "running")).filter((line) => line.startsWith("Started")).length === 2,
+    );
+    await until("the task runs again", async () => ![0, first.pid].includes(Number(await node.read(lost, "main/pid"))));
     const second = await processOf(lost);
     await node.agent.kill();
     killStrays(node.folder);
