@@ -6,7 +6,7 @@ import { err, ok, type Result } from "#core/base";
 import { isWithin, pinInside } from "#client/confined";
 import { isolatedDirectories } from "#client/driver/contract";
 import type { ContainerConfig, Launch } from "./setup.ts";
-import type { Staging } from "./staging.ts";
+import { Staging } from "./staging.ts";
 
 const PROPAGATIONS = { private: "rprivate", "host-to-task": "rslave", bidirectional: "rshared" };
 /** The daemons join paths and options with these characters, so a path that contains one could add options. */
@@ -87,9 +87,8 @@ async function sourceOf(bind: Bind, launch: Launch, staging: Staging): Promise<R
 
 /**
  * Returns the source of a bind mount, which must be among the task's own files or in the shared folder. The daemon
- * resolves the path again when it mounts it, so the path must not change after this check. Nobody can change the task's
- * own files until then, because the task is not running. Other tasks can change the shared folder at any time, so paths
- * in it go through `Staging`.
+ * resolves the path again when it mounts it, so the path must not change after this check. Other tasks can change the
+ * shared folder at any time, and also a folder whose descriptor an earlier run has sent to them.
  */
 async function confinedSource(
   path: string,
@@ -109,7 +108,8 @@ async function confinedSource(
   if (!found.ok && bind.isCreated) found = pinInside(root, path, { createsFolders: true });
   if (!found.ok) return err("invalid", `cannot mount "${bind.source}": ${found.failure.message}`);
   using pinned = found.value;
-  return isOwn || path === root ? ok(path) : await staging.hold(pinned);
+  const isDirect = isOwn ? dirname(path) === root || !Staging.isPossible() : path === root;
+  return isDirect ? ok(path) : await staging.hold(pinned);
 }
 
 function bindOfText(volume: string): Bind {

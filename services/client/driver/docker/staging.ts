@@ -9,7 +9,7 @@ const MOUNTS_MAX = 64;
 const run = promisify(execFile);
 
 /**
- * Bind-mounts files from an allocation's shared folder into the driver's folder, where no task can change their paths.
+ * Bind-mounts files of an allocation into the driver's folder, where no task can change their paths.
  * Otherwise a task could replace such a file with a symbolic link before the daemon mounts it, and reach any file of
  * the node.
  */
@@ -21,13 +21,21 @@ export class Staging {
     this.#folder = join(stateDirectory, "staging", runId);
   }
 
+  static isPossible(): boolean {
+    return process.platform === "linux" && process.getuid?.() === 0;
+  }
+
   static runIds(stateDirectory: string): Promise<string[]> {
     return readdir(join(stateDirectory, "staging")).catch(() => []);
   }
 
   async hold({ descriptor, stats, within }: Pinned): Promise<Result<string>> {
-    if (this.#count === MOUNTS_MAX) return err("invalid", `a task may mount at most ${MOUNTS_MAX} paths of alloc/`);
-    if (process.platform !== "linux" || process.getuid?.() !== 0)
+    if (this.#count === MOUNTS_MAX)
+      return err(
+        "invalid",
+        `a task may mount at most ${MOUNTS_MAX} paths of its allocation; mount their folder instead`,
+      );
+    if (!Staging.isPossible())
       return err(
         "denied",
         `only a root agent on Linux can mount alloc/${within} safely; use /alloc/${within} in the container, or set volumes.enabled`,
@@ -39,7 +47,7 @@ export class Staging {
       await run("mount", ["--no-canonicalize", "--bind", `/proc/${process.pid}/fd/${descriptor}`, path]);
       return ok(path);
     } catch (cause) {
-      return err("io", `cannot mount alloc/${within}: ${(cause as Error).message}`);
+      return err("io", `cannot mount ${within}: ${(cause as Error).message}`);
     }
   }
 
