@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   chmodSync,
@@ -7,6 +7,7 @@ import {
   readFileSync,
   readlinkSync,
   rmdirSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -161,6 +162,23 @@ suite("paths that a job chooses", () => {
     rmdirSync(join(request.allocDirectory, "data"));
     symlinkSync("../local", join(request.allocDirectory, "data"));
     await expect(starting).rejects.toThrow("cannot mount /alloc/data, because");
+  });
+
+  test("another task that has a descriptor of the root cannot move mount points, not even between runs", async () => {
+    const file = { ...volume("/tmp/conf/file", true), hostPath: "/etc/passwd" };
+    const request = harness.request("touch /own /tmp/own", { mounts: [volume("/data"), volume("/local/deep"), file] });
+    await (await harness.start(request)).exited;
+    const cwd = request.taskDirectory;
+    const { uid, gid } = statSync(join(cwd, "own"));
+    const paths = "dev proc sys etc usr alloc private data tmp/conf/file tmp/conf tmp/own tmp own local".split(" ");
+    const movable = paths.filter((path) => spawnSync("mv", [path, `${path}.old`], { cwd, uid, gid }).status === 0);
+    expect(movable).toEqual(["tmp/own", "own", "local"]);
+  });
+
+  test("a forged /etc/group gives the task no other group", async () => {
+    const etc = volume("/etc");
+    writeFileSync(join(etc.hostPath, "group"), "65534:x:42:\n");
+    expect(await outputOf("id -G", { mounts: [etc] })).toBe("65534\n");
   });
 
   test("the errors of runc are explained", async () => {

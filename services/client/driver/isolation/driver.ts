@@ -12,9 +12,24 @@ import {
 } from "#client/driver/contract";
 import { launchFailure, makeExecutable, type RunPlan, SupervisedDriver } from "#client/driver/supervised";
 import type { User } from "#client/process";
-import { bindMount, chrootMounts, fileSystemOf, findInside, makeInside, shellLibraries } from "./file-system.ts";
+import {
+  bindMount,
+  chrootMounts,
+  fileSystemOf,
+  findInside,
+  makeInside,
+  mountOf,
+  shellLibraries,
+} from "./file-system.ts";
+import { lockMountPoints } from "./mount-points.ts";
 import { findRuntime, SYSTEM_PATH } from "./machine.ts";
-import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type RequestedPrivileges } from "./privileges.ts";
+import {
+  DEFAULT_USER,
+  furtherGroups,
+  grantPrivileges,
+  type IsolationOptions,
+  type RequestedPrivileges,
+} from "./privileges.ts";
 import { execInContainer } from "./session.ts";
 import { containerSpec } from "./spec.ts";
 
@@ -102,10 +117,19 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
     );
     if (!privileges.ok) return privileges;
     this.#shellLibraries ??= shellLibraries();
-    const needed = [...readable, ...this.#shellLibraries];
+    const trustedByRunc = furtherGroups(privileges.value).length > 0 ? ["/etc/group"] : [];
+    const needed = [...readable, ...this.#shellLibraries, ...trustedByRunc];
     const ofNode = [...chrootMounts(chrootEnv, needed), ...writable.map((path) => bindMount(path, path, false))];
     const files = fileSystemOf(request, ofNode);
     if (!files.ok) return files;
+    const replaced = trustedByRunc.find((path) => !ofNode.includes(mountOf(files.value, path)));
+    if (replaced)
+      return err(
+        "denied",
+        `a volume must not cover ${replaced} if the task's user has several groups; choose another destination`,
+      );
+    const locked = lockMountPoints(files.value, privileges.value.user);
+    if (!locked.ok) return locked;
     const binary = findInside(files.value, program.command, request.env["PATH"] ?? SYSTEM_PATH);
     if (!binary.ok) return launchFailure(binary.failure);
     makeExecutable(request.taskDirectory, join(".", binary.value));

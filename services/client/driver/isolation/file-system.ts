@@ -8,7 +8,7 @@ import { binaryCandidates } from "#client/driver/supervised";
 
 const DEFAULT_CHROOT = "/bin /etc /lib /lib32 /lib64 /run/resolvconf /run/systemd/resolve /sbin /usr".split(" ");
 /** runc writes to these folders as root, so neither a task nor a volume may decide what is in them. */
-const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
+export const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
 /** The maximum number of names in the destinations of a task's volumes. The agent opens or creates them in one step. */
 const DESTINATION_NAMES_MAX = 2048;
 /** The maximum number of names that the search for a command looks up. */
@@ -22,6 +22,8 @@ export interface FileSystem {
   readonly byPath: ReadonlyMap<string, TaskMount>;
   /** The mounts whose destinations lie in folders that other tasks can change at any time. */
   readonly nested: readonly TaskMount[];
+  /** The other mounts whose destinations lie in the task's own folder. */
+  readonly inRoot: readonly TaskMount[];
   /** The task sees these paths as empty. */
   readonly hidden: readonly string[];
 }
@@ -69,9 +71,9 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   );
   const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
   if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
-  const changeable = indexByPath([...mounts.filter(({ isReadOnly }) => !isReadOnly), ...volumes]);
-  const nested = mounts.filter(({ taskPath }) => innermost(changeable, dirname(taskPath)));
-  const file = nested.find(({ hostPath }) => statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() === false);
+  const byPath = indexByPath(mounts);
+  const { nested, inRoot } = classify(mounts, volumes, byPath);
+  const file = nested.find(isSingleFile);
   if (file)
     return err(
       "denied",
@@ -80,8 +82,9 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const files = {
     root: realpathSync(request.taskDirectory),
     mounts,
-    byPath: indexByPath(mounts),
+    byPath,
     nested,
+    inRoot,
     hidden: ["/private", ...otherAllocations(request, ofNode)],
   };
   // Links in the node's own folders, such as /etc/resolv.conf, are normally trusted. Volumes are checked again without
@@ -94,6 +97,27 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
     "denied",
     `cannot mount ${linked}, because that path has a symbolic link; remove it, or choose another path`,
   );
+}
+
+/** A volume in a folder such as /local counts as nested, so that this folder can keep belonging to the task. */
+function classify(
+  mounts: readonly TaskMount[],
+  volumes: readonly TaskMount[],
+  byPath: FileSystem["byPath"],
+): Pick<FileSystem, "nested" | "inRoot"> {
+  const changeable = indexByPath([...mounts.filter(({ isReadOnly }) => !isReadOnly), ...volumes]);
+  const isInRoot = ({ taskPath }: TaskMount): boolean => !innermost(byPath, dirname(taskPath));
+  const deep = new Set(
+    volumes.filter((each) => isInRoot(each) && dirname(each.taskPath) !== "/" && !isSingleFile(each)),
+  );
+  return {
+    nested: mounts.filter((mount) => deep.has(mount) || innermost(changeable, dirname(mount.taskPath))),
+    inRoot: mounts.filter((mount) => !deep.has(mount) && isInRoot(mount)),
+  };
+}
+
+function isSingleFile({ hostPath }: TaskMount): boolean {
+  return statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() === false;
 }
 
 function isReserved(taskPath: string): boolean {
@@ -142,7 +166,7 @@ function innermost(byPath: FileSystem["byPath"], path: string): TaskMount | unde
   return undefined;
 }
 
-function mountOf({ root, byPath }: FileSystem, path: string): TaskMount {
+export function mountOf({ root, byPath }: FileSystem, path: string): TaskMount {
   return innermost(byPath, path) ?? bindMount(root, "/", false);
 }
 

@@ -102,3 +102,8 @@ function grantHostModes({ driver, options }: Policy, requested: RequestedPrivile
     `${unusual}_mode = "host" is not allowed on this node; see allow_host_modes in plugin "${driver}"`,
   );
 }
+
+/** Returns the groups besides the primary one. runc 1.1 first looks each number up as a name in the task's /etc/group. */
+export function furtherGroups({ user, groups }: Pick<Privileges, "user" | "groups">): number[] {
+  return groups.filter((gid) => gid !== user.gid);
+}
