@@ -93,6 +93,11 @@ export class AllocMachine {
     return this.#tasks.values();
   }
 
+  /** Returns the named tasks, or the main tasks if there are no names. */
+  namedOrMainTasks(names: readonly string[]): TaskMachine[] {
+    return names.length === 0 ? this.#mains() : [...this.tasks].filter(({ spec }) => names.includes(spec.name));
+  }
+
   taskStates(): Readonly<Record<string, TaskState>> {
     return Object.fromEntries([...this.#tasks].map(([name, task]) => [name, task.state]));
   }

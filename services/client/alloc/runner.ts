@@ -9,7 +9,6 @@ import {
   events,
   type PauseState,
   type TaskInput,
-  type TaskMachine,
   type TaskSpec,
 } from "#core/runner";
 import type { Driver, TaskAddress } from "#client/driver/contract";
@@ -250,20 +249,14 @@ export class AllocRunner {
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
   #restartFailing({ name, restart }: Pick<Check, "name" | "restart">): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
-    for (const { spec } of this.#namedOrMainTasks(restart?.tasks ?? [])) this.#task(spec.name).restart(reason, true);
+    for (const { spec } of this.#machine.namedOrMainTasks(restart?.tasks ?? []))
+      this.#task(spec.name).restart(reason, true);
   }
 
   #upMs(names: readonly string[]): number | undefined {
-    const tasks = this.#namedOrMainTasks(names);
+    const tasks = this.#machine.namedOrMainTasks(names);
     if (tasks.some(({ phase }) => phase !== "running")) return undefined;
     return Math.min(...tasks.map(({ state }) => this.#ages.ageMs(state.startedAtMs ?? this.#nowMs)));
-  }
-
-  /** Returns the named tasks, or the main tasks if there are no names. */
-  #namedOrMainTasks(names: readonly string[]): TaskMachine[] {
-    const isMeant = ({ spec }: TaskMachine): boolean =>
-      names.length === 0 ? spec.stage === "main" : names.includes(spec.name);
-    return [...this.#machine.tasks].filter(isMeant);
   }
 
   /** Overrides the schedule of a task if `override` is given. Returns the state of the schedule afterwards. */
