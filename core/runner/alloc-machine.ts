@@ -40,6 +40,8 @@ export interface AllocSnapshot {
   readonly isStopping: boolean;
   /** Whether the allocation has exceeded `max_run_duration`. */
   readonly hasOutrun: boolean;
+  /** Whether it was already being stopped when it exceeded that limit. */
+  readonly wasStoppedFirst?: boolean | undefined;
 }
 
 /**
@@ -56,6 +58,7 @@ export class AllocMachine {
   #skipsShutdownDelay = false;
   #isDraining = false;
   #hasOutrun: boolean;
+  #wasStoppedFirst: boolean;
   #isOverdue = false;
   /** The runs that may have exited unnoticed, by task, such as those of an earlier agent that are not recovered yet. */
   readonly #unconfirmedRuns = new Map<string, number>();
@@ -67,6 +70,7 @@ export class AllocMachine {
     this.#beganAtMs = restored?.beganAtMs ?? 0;
     this.#isStopping = restored?.isStopping ?? false;
     this.#hasOutrun = restored?.hasOutrun ?? false;
+    this.#wasStoppedFirst = restored?.wasStoppedFirst ?? false;
     this.#mayKill = this.#isStopping;
     for (const spec of specs)
       this.#tasks.set(spec.name, new TaskMachine(spec, random, nowMs, restored?.tasks[spec.name]));
@@ -83,6 +87,11 @@ export class AllocMachine {
 
   get isStopping(): boolean {
     return this.#isStopping;
+  }
+
+  /** Whether the allocation was told to stop. A time limit that it reached before that counts as its own end. */
+  get isInterrupted(): boolean {
+    return this.#hasOutrun ? this.#wasStoppedFirst : this.#isStopping;
   }
 
   task(name: string): TaskMachine | undefined {
@@ -115,12 +124,12 @@ export class AllocMachine {
   }
 
   /**
-   * Returns the status to report if the servers count the allocation as lost. If its tasks were stopped, the status is
-   * `lost` instead of `complete`, because they have not finished their work.
+   * Returns the status to report if the servers count the allocation as lost. If it was interrupted, the status is
+   * `lost` instead of `complete`, because its tasks have not finished their work.
    */
   statusOfLost(): DescribedStatus {
     const status = this.status();
-    if (status.status !== "complete" || !this.#isStopping) return status;
+    if (status.status !== "complete" || !this.isInterrupted) return status;
     return {
       status: "lost",
       description: "The tasks were stopped because the node was disconnected, or before a snapshot was restored",
@@ -133,6 +142,7 @@ export class AllocMachine {
       beganAtMs: this.#beganAtMs,
       isStopping: this.#isStopping,
       hasOutrun: this.#hasOutrun,
+      ...(this.#wasStoppedFirst && { wasStoppedFirst: true }),
     };
   }
 
@@ -254,6 +264,7 @@ export class AllocMachine {
     if (!this.#isOverdue || this.#hasOutrun || this.#live().every((task) => task.isEnding)) return false;
     if ([...this.tasks].some((task) => this.#mayHaveExited(task))) return false;
     this.#hasOutrun = true;
+    this.#wasStoppedFirst = this.#isStopping;
     this.#isStopping = true;
     this.#mayKill = true;
     return true;

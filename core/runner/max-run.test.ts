@@ -83,3 +83,20 @@ test("a limit that is extended before an overdue task is recovered lets the task
   machine.recovered("main", LATER_MS);
   expect(machine.task("main")?.phase).toBe("running");
 });
+
+test.each([
+  ["before", "complete"],
+  ["after", "lost"],
+])("a lost allocation that reaches its limit %s a stop is %s, also for the next agent", (order, status) => {
+  const rules = { shutdownDelayNs: 600e9, maxRunDurationNs: 60e9 };
+  const machine = new AllocMachine([main], rules, new Prng(1), 1);
+  machine.begin(1);
+  machine.step("main", { kind: "prepared" }, 1);
+  machine.step("main", { kind: "started", run: 1 }, 1);
+  if (order === "after") machine.stop(false, 1);
+  machine.timer("max-run", LATER_MS);
+  machine.stop(false, LATER_MS);
+  machine.step("main", { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } }, LATER_MS);
+  const restored = new AllocMachine([main], rules, new Prng(1), LATER_MS, machine.snapshot());
+  expect([machine.statusOfLost().status, restored.statusOfLost().status]).toEqual([status, status]);
+});

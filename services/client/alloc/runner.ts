@@ -130,6 +130,10 @@ export class AllocRunner {
     return this.#machine.isStopping;
   }
 
+  get isInterrupted(): boolean {
+    return this.#machine.isInterrupted;
+  }
+
   /** False while the allocation waits for its predecessor, and if it was stopped during that wait. */
   get hasBegun(): boolean {
     return this.#machine.beganAtMs !== 0;

@@ -101,7 +101,7 @@ export class Allocations {
    */
   #isRemovable(allocId: string): boolean {
     if (this.#destroying.has(allocId) || this.#waiting.has(allocId)) return false;
-    if (this.#options.region.isForgotten(allocId) && !this.#runners.get(allocId)?.isStopping) return false;
+    if (this.#options.region.isForgotten(allocId) && !this.#runners.get(allocId)?.isInterrupted) return false;
     return this.#unwanted.has(allocId) || this.#options.reporter.hasToldEnd(allocId);
   }
 

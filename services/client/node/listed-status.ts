@@ -7,9 +7,9 @@ import type { AllocReport, AllocRunner } from "#client/alloc";
  * them that batch work is done, and that no replacement needs its sticky disk. It stays lost even if an earlier report
  * of `complete` reaches them first.
  */
-export function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
+export function statusAfter({ allocation, isInterrupted, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
   const isWantedAgain = !isWanted && sent.desiredStatus === "run";
-  if (isWantedAgain && isStopping) return "lost";
+  if (isWantedAgain && isInterrupted) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
 }

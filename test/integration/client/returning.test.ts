@@ -104,3 +104,15 @@ test("a stop does not wait for the servers to confirm a start", async () => {
   expect(await outcome()).toEqual({ status: "lost", hasRun: false });
   expect(logger.lines.join()).not.toContain("no server has confirmed");
 });
+
+test("work that has reached its time limit stays complete when the servers take their stop back", async () => {
+  const job = jobOf("work", "batch", [shellTask("main", "exec sleep 900")], { maxRunDurationNs: 100e6 });
+  const allocation = allocationOf(ALLOC_ID, job);
+  servers.place(allocation);
+  await outcome();
+  servers.place({ ...allocation, desiredStatus: "stop", clientStatus: "lost" });
+  await eventually("the stop has arrived", () => report()?.allocation.desiredStatus === "stop");
+  servers.place({ ...allocation, clientStatus: "complete" });
+  await eventually("the stop is taken back", () => report()?.allocation.desiredStatus === "run");
+  expect([report()?.allocation.clientStatus, report()?.status.status]).toEqual(["complete", "complete"]);
+});
