@@ -175,11 +175,13 @@ export class AllocRunner {
     return this.#group.disconnect?.stopOnClientAfterNs ?? null;
   }
 
-  /** Starts a new allocation, and adds `notice` to the events of its tasks. */
-  begin(notice?: EventDraft): void {
+  begin(): void {
     this.#duration.begin();
     this.#transition(() => this.#machine.begin(this.#nowMs));
-    if (notice) for (const name of this.#tasks.keys()) this.#feed(name, { kind: "note", event: notice });
+  }
+
+  note(event: EventDraft): void {
+    for (const name of this.#tasks.keys()) this.#feed(name, { kind: "note", event });
   }
 
   /**

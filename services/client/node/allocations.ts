@@ -11,7 +11,7 @@ import { desiredStateKey } from "./desired-state.ts";
 import { isOfEarlierNode, onThisNode, stopEarlierNode } from "./earlier-node.ts";
 import { isListedAsFinished, statusAfter, withListedEnd } from "./listed-status.ts";
 import { groupIn, isSticky, unnamedOccupantOf } from "./occupancy.ts";
-import { Predecessors } from "./predecessors.ts";
+import { Predecessors, skipFinishedWork } from "./predecessors.ts";
 import type { RegionMemory } from "./region-memory.ts";
 import type { StatusReporter } from "./reporter.ts";
 import { KeptDisks, stopUnlisted } from "./unlisted.ts";
@@ -374,6 +374,7 @@ export class Allocations {
   /** Begins a new allocation as soon as the allocations whose place it takes have ended. */
   #begin(runner: AllocRunner): void {
     if (!runner.isWanted) return runner.stop(true);
+    if (this.#predecessors.hasDoneWorkOf(runner.allocation)) return skipFinishedWork(runner);
     const occupant = this.#predecessors.occupantOf(runner.allocation) ?? unnamedOccupantOf(runner.allocation, this.all);
     if (occupant) return this.#wait(occupant, runner);
     const previous = this.#predecessors.dataSourceOf(runner.allocation);
@@ -398,7 +399,8 @@ export class Allocations {
       this.#logger.log("error", moved.failure.message, isFull ? { hint: "free space on that disk" } : {});
     if (!isFull && !(isCausedByNode(moved.failure) && failures < MOVE_RETRIES_MAX)) {
       const message = `Starting without the data of the previous allocation: ${moved.failure.message}`;
-      return next.begin(events.setup(message));
+      next.begin();
+      return next.note(events.setup(message));
     }
     this.#wait(previous, next);
     // The wait for space has no limit, so it does not use up the retries for other faults.
@@ -454,11 +456,15 @@ export class Allocations {
     this.#options.environment.observer?.reported(report);
     this.#report(report);
     if (this.#unsure.has(id) && this.#runners.get(id)?.mayHaveExited === false) this.#becameSure(id);
-    if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
+    const runner = this.#runners.get(id);
+    if (runner === undefined || this.#ended.has(id)) return;
+    // The servers count lost work as complete before its last tasks end, so its replacement is settled as early.
+    if (!runner.isDone && report.allocation.clientStatus === "lost" && runner.hasFinishedWork)
+      this.#beginFollowers(runner, 0);
+    if (!runner.isDone) return;
     if (isSticky(report.allocation)) this.#options.environment.disks.hold(id);
     this.#ended.set(id, this.#options.environment.clock.nowMs());
-    const ended = this.#runners.get(id);
-    if (ended) this.#beginFollowers(ended, 0);
+    this.#beginFollowers(runner, 0);
     if (this.#arePluginsLeft) queueMicrotask(() => this.stopAll());
   }
 

@@ -1,6 +1,8 @@
-import { type Allocation, hasEnded } from "#core/model";
+import { type Allocation, hasEnded, isSameVersion } from "#core/model";
+import { events } from "#core/runner";
 import type { AllocRunner } from "#client/alloc";
 import type { AllocationBatch } from "#client/link";
+import { isListedAsFinished } from "./listed-status.ts";
 import { isSticky } from "./occupancy.ts";
 
 /** Finds the earlier allocations on this node whose place or data a new allocation takes. */
@@ -50,6 +52,20 @@ export class Predecessors {
     );
   }
 
+  /** Whether the allocation that `next` replaces has finished the same work after all, such as in its shutdown delay. */
+  hasDoneWorkOf(next: Allocation): boolean {
+    const isDoneBy = (runner: AllocRunner): boolean => standsInFor(next, runner.allocation) && runner.hasFinishedWork;
+    let previous = this.#nearest(next.previousAllocation);
+    while (previous?.hasBegun === false && standsInFor(next, previous.allocation))
+      previous = this.#nearest(previous.allocation.previousAllocation);
+    if (previous) return isDoneBy(previous);
+    if (next.job?.type !== "sysbatch" || next.previousAllocation !== "") return false;
+    // The servers name no predecessor when a sysbatch job returns to a node that was down.
+    const counts = ({ allocation }: AllocRunner): boolean =>
+      allocation.clientStatus === "lost" || isListedAsFinished(allocation);
+    return [...this.#runners.values()].some((runner) => counts(runner) && isDoneBy(runner));
+  }
+
   /** A predecessor that was stopped before it began has never received the data. */
   #lastBegunBefore({ previousAllocation }: Allocation): AllocRunner | undefined {
     const previous = this.#nearest(previousAllocation);
@@ -84,4 +100,16 @@ export class Predecessors {
     const runner = this.#runners.get(id);
     return id === allocId || runner?.isDone || runner?.isWanted === false ? runner : undefined;
   }
+}
+
+/** Whether `next` has the same work as `earlier`, and nobody has asked for another run, as `alloc stop` does. */
+function standsInFor(next: Allocation, { job, namespace, name, desiredTransition }: Allocation): boolean {
+  if (!job || !next.job || desiredTransition.migrate || desiredTransition.reschedule) return false;
+  return namespace === next.namespace && name === next.name && isSameVersion(job, next.job);
+}
+
+/** Completes a replacement without starting its tasks. The servers then count its work as done. */
+export function skipFinishedWork(runner: AllocRunner): void {
+  runner.stop(true);
+  runner.note(events.setup("Not started, because the previous allocation has finished the work"));
 }

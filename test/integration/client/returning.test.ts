@@ -116,3 +116,29 @@ test("work that has reached its time limit stays complete when the servers take 
   await eventually("the stop is taken back", () => report()?.allocation.desiredStatus === "run");
   expect([report()?.allocation.clientStatus, report()?.status.status]).toEqual(["complete", "complete"]);
 });
+
+test.each([
+  { type: "batch", version: 0, migrate: false, runs: false },
+  { type: "sysbatch", version: 0, migrate: false, runs: false },
+  { type: "batch", version: 1, migrate: false, runs: true },
+  { type: "sysbatch", version: 1, migrate: false, runs: true },
+  { type: "batch", version: 0, migrate: true, runs: true },
+  { type: "sysbatch", version: 0, migrate: true, runs: true },
+] as const)("lost work finishes while its replacement waits: %o", async ({ type, version, migrate, runs }) => {
+  const script = `: >ran; until [ -e ${pathOf("main/go")} ]; do sleep 0.05; done`;
+  const job = { ...jobOf("work", "batch", [shellTask("main", script)], { shutdownDelayNs: 600e9 }), type };
+  const first = allocationOf(ALLOC_ID, job);
+  servers.place(first);
+  await eventually("the task runs", () => report()?.status.status === "running");
+  const id = ALLOC_ID.replace(/1$/, "2");
+  const desiredTransition = { ...first.desiredTransition, migrate };
+  servers.place(
+    { ...first, desiredStatus: "stop", clientStatus: "lost", desiredTransition },
+    allocationOf(id, { ...job, version }, { previousAllocation: type === "batch" ? ALLOC_ID : "" }),
+  );
+  await eventually("the replacement waits", () => client.allocations.waitingCount === 1);
+  writeFileSync(pathOf("main/go"), "");
+  await eventually("the replacement is complete", () => servers.updates.get(id)?.clientStatus === "complete");
+  expect(existsSync(join(config.allocDirectory, id, "main/ran"))).toBe(runs);
+  expect(JSON.stringify(servers.updates.get(id)?.taskStates).includes("has finished the work")).toBe(!runs);
+});
