@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { builtEntry, err, ok, type Result, type Timers } from "#core/base";
 import { formatDuration } from "#core/values";
-import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
+import { type ArtifactSettings, type Download, KILLED, type Notice } from "./protocol.ts";
 import { Slots } from "./slots.ts";
 
 const HEAP_MIB_MAX = 256;
@@ -67,7 +67,8 @@ export class Downloader {
     await new Promise((resolve) => child.once("close", resolve));
     timer.cancel();
     signal.removeEventListener("abort", stop);
-    return end(err("io", `the process of the download ended unexpectedly (${child.signalCode ?? child.exitCode})`));
+    const how = child.signalCode === "SIGKILL" ? KILLED : `ended unexpectedly (${child.signalCode ?? child.exitCode})`;
+    return end(err("io", `the process of the download ${how}`));
   }
 }
 

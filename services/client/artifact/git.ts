@@ -60,6 +60,11 @@ class Git {
       ["core.hooksPath", "/dev/null"],
       ["http.followRedirects", "false"],
       ["http.sslVerify", String(!order.isInsecure)],
+      // To stay within its limit on memory, git streams large files, keeps packs as they arrive, and avoids threads.
+      ["core.bigFileThreshold", "16m"],
+      ["fetch.unpackLimit", "1"],
+      ["pack.threads", "1"],
+      ["core.preloadIndex", "false"],
     ];
   }
 

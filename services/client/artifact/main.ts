@@ -1,4 +1,5 @@
 /** The program that downloads one artifact. It leads a process group, which the agent kills when it has the result. */
+import { writeFileSync } from "node:fs";
 import { failureOf } from "#core/base";
 import { install } from "./install.ts";
 import type { Notice, Order } from "./protocol.ts";
@@ -25,6 +26,13 @@ function reportAfter(delayMs: number): void {
     tell({ kind: "progress", bytes: progress.bytes });
     reportAfter(delayMs * 3);
   }, delayMs).unref();
+}
+
+try {
+  // If memory runs out, the kernel should kill a download and not a task. The download's programs inherit the score.
+  writeFileSync("/proc/self/oom_score_adj", "1000");
+} catch {
+  // Only Linux has this setting.
 }
 
 // The download must not outlive its agent, because the next agent starts it again.

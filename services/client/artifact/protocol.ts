@@ -49,3 +49,6 @@ export type Notice =
   | { readonly kind: "progress"; readonly bytes: number }
   | { readonly kind: "done" }
   | { readonly kind: "failed"; readonly message: string };
+
+/** Explains a SIGKILL that the agent did not send. */
+export const KILLED = "was killed; the node may have run out of memory";

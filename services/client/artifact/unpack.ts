@@ -30,7 +30,8 @@ const formats: ReadonlyMap<string, string> = new Map(
 /** The external programs for compression formats that Node cannot read. */
 const programs: ReadonlyMap<string, readonly string[]> = new Map([
   ["bz2", ["bzip2", "-dc"]],
-  ["xz", ["xz", "-dc", "--memlimit=256MiB"]],
+  // Newer versions of xz start a thread for each core, and the stacks would count against the limit on memory.
+  ["xz", ["xz", "-dc", "--threads=1", "--memlimit=256MiB"]],
   ["zst", ["zstd", "-dc"]],
 ]);
 /**

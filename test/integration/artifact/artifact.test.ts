@@ -1,4 +1,5 @@
-import { existsSync, mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -147,6 +148,15 @@ describe.concurrent("an artifact", () => {
     expect(await job.ends()).toBe("complete");
     await until("the connection is closed", () => origin.asked("plain.txt?stall=1")[0]?.socket.destroyed);
   });
+});
+
+test.runIf(process.platform === "linux")("the kernel kills a download first if memory runs out", async () => {
+  const job = await run("victim", "true", [from("plain.txt?stall=3")]);
+  await until("the download begins", () => origin.asked("plain.txt?stall=3")[0]);
+  const pid = Number(execFileSync("pgrep", ["-nf", "-P", String(agent.pid), "artifact/main"]));
+  expect(readFileSync(`/proc/${pid}/oom_score_adj`, "utf8")).toBe("1000\n");
+  process.kill(pid, "SIGKILL");
+  expect(await job.reports("Failed Artifact Download")).toContain("the node may have run out of memory");
 });
 
 test("a restarted agent repeats an interrupted download, but a restarted task does not download again", async () => {
