@@ -23,7 +23,6 @@ const quiet: Logger = { log: () => undefined, child: () => quiet };
 export class RigTask {
   readonly request: LaunchRequest;
   readonly notices: string[] = [];
-  onNotice = (notice: string): void => void this.notices.push(notice);
   #driver: Driver;
   #exit: Exit | undefined;
 
@@ -42,7 +41,7 @@ export class RigTask {
   }
 
   get #watcher(): RunWatcher {
-    return { exited: (exit) => (this.#exit = exit), noticed: this.onNotice };
+    return { exited: (exit) => (this.#exit = exit), noticed: (notice) => void this.notices.push(notice) };
   }
 
   async start(): Promise<this> {

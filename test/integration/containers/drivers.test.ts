@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -243,20 +243,20 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     expect(await daemonOf("docker").containers(allocId)).toEqual([]);
   });
 
-  test("a shared folder that becomes a link after it was checked does not lead to the node (CVE-2026-14896)", async () => {
-    using rig = new DriverRig(daemonOf("docker"));
-    const image = "127.0.0.1:1/swap:latest";
-    await daemonOf("docker").command("tag", BUSYBOX_IMAGE, image);
-    const task = rig.task("ls /data", { image, volumes: ["../alloc/data:/data"] });
-    const data = join(task.request.allocDirectory, "data");
-    writeFileSync(join(data, "own"), "");
-    task.onNotice = (notice) => {
-      if (!notice.startsWith("Downloading")) return;
-      renameSync(data, `${data}.old`);
-      symlinkSync("/etc", data);
-    };
-    expect([(await task.run()).stdout, readlinkSync(data)]).toEqual(["own\n", "/etc"]);
-  });
+  test.each(["../alloc/data", "local/data"])(
+    "a link that replaces %s after its check is not mounted (CVE-2026-14896)",
+    async (source) => {
+      using socket = new FaultySocket(daemonOf("docker"), "/containers/create", () => {
+        renameSync(data, `${data}.old`);
+        symlinkSync("/etc", data);
+      });
+      using rig = new DriverRig(daemonOf("docker"), { endpoint: socket.endpoint });
+      const task = rig.task("ls /data", { volumes: [`${source}:/data`] });
+      const data = join(task.request.taskDirectory, source);
+      mkdirSync(join(data, "own"), { recursive: true });
+      expect([(await task.run()).stdout, readlinkSync(data)]).toEqual(["own\n", "/etc"]);
+    },
+  );
 
   test("output is not written to a device that a task has put in the place of its log", async () => {
     using rig = new DriverRig(daemonOf("docker"));

@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ContainerDaemon } from "#test/support";
 
-type Fault = "loses the request" | "loses the answer" | "holds the request";
+/** A function runs just before the request is passed on. */
+type Fault = "loses the request" | "loses the answer" | "holds the request" | (() => void);
 
 /** Proxies connections to a daemon, and injects a fault into the first request that contains the string `text`. */
 export class FaultySocket implements Disposable {
@@ -24,6 +25,10 @@ export class FaultySocket implements Disposable {
       client.on("data", (chunk: Buffer) => {
         if (this.hasStruck || !chunk.includes(text)) return void upstream.write(chunk);
         this.hasStruck = true;
+        if (typeof fault === "function") {
+          fault();
+          upstream.write(chunk);
+        }
         if (fault === "loses the request") client.destroy();
         if (fault === "loses the answer") upstream.prependListener("data", () => client.destroy()).write(chunk);
       });

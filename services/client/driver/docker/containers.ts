@@ -198,14 +198,15 @@ export class Containers {
     if (!ports.ok) return ports;
     const container = taskContainer(launch, ports.value);
     if (!container.ok) return container;
-    const staging = new Staging(context.stateDirectory, request.runId);
-    await staging.clear();
-    const mounts = await mountsOf(launch, staging);
-    if (!mounts.ok) return mounts;
     const timeoutMs = config.image_pull_timeout || options.image_pull_timeout;
     const waiter = { timeoutMs, signal, noticed: (message: string) => watcher.noticed(message) };
     const image = await this.#images.acquire(request.runId, config.image, waiter, launch);
     if (!image.ok) return image;
+    // Staging follows the pull, because a staged file cannot be mounted once a template has replaced it.
+    const staging = new Staging(context.stateDirectory, request.runId);
+    await staging.clear();
+    const mounts = await mountsOf(launch, staging);
+    if (!mounts.ok) return mounts;
     const body = {
       ...container.value,
       Image: image.value,

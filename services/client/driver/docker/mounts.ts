@@ -108,6 +108,7 @@ async function confinedSource(
   if (!found.ok && bind.isCreated) found = pinInside(root, path, { createsFolders: true });
   if (!found.ok) return err("invalid", `cannot mount "${bind.source}": ${found.failure.message}`);
   using pinned = found.value;
+  // No container can change the top of its task's folder. For agents that cannot stage, docs/drivers.md states the risk.
   const isDirect = isOwn ? dirname(path) === root || !Staging.isPossible() : path === root;
   return isDirect ? ok(path) : await staging.hold(pinned);
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { err, ok, type Result } from "#core/base";
 import type { Pinned } from "#client/confined";
+import { hasCapability } from "#client/process";
 
 const MOUNTS_MAX = 64;
 const run = promisify(execFile);
@@ -22,7 +23,7 @@ export class Staging {
   }
 
   static isPossible(): boolean {
-    return process.platform === "linux" && process.getuid?.() === 0;
+    return process.platform === "linux" && process.getuid?.() === 0 && hasCapability("SYS_ADMIN");
   }
 
   static runIds(stateDirectory: string): Promise<string[]> {
