@@ -70,7 +70,7 @@ export class AllocMachine {
     this.#beganAtMs = restored?.beganAtMs ?? 0;
     this.#isStopping = restored?.isStopping ?? false;
     this.#hasOutrun = restored?.hasOutrun ?? false;
-    this.#wasStoppedFirst = restored?.wasStoppedFirst ?? false;
+    this.#wasStoppedFirst = restored?.wasStoppedFirst ?? this.#hasOutrun;
     this.#mayKill = this.#isStopping;
     for (const spec of specs)
       this.#tasks.set(spec.name, new TaskMachine(spec, random, nowMs, restored?.tasks[spec.name]));
@@ -142,7 +142,7 @@ export class AllocMachine {
       beganAtMs: this.#beganAtMs,
       isStopping: this.#isStopping,
       hasOutrun: this.#hasOutrun,
-      ...(this.#wasStoppedFirst && { wasStoppedFirst: true }),
+      ...(this.#hasOutrun && { wasStoppedFirst: this.#wasStoppedFirst }),
     };
   }
 
