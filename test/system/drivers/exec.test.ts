@@ -164,7 +164,7 @@ suite("paths that a job chooses", () => {
     await expect(starting).rejects.toThrow("cannot mount /alloc/data, because");
   });
 
-  test("another task that has a descriptor of the root cannot move mount points, not even between runs", async () => {
+  test("another task that has a descriptor of the root cannot move the prepared mount points", async () => {
     const file = { ...volume("/tmp/conf/file", true), hostPath: "/etc/passwd" };
     const request = harness.request("touch /own /tmp/own", { mounts: [volume("/data"), volume("/local/deep"), file] });
     await (await harness.start(request)).exited;
@@ -173,6 +173,12 @@ suite("paths that a job chooses", () => {
     const paths = "dev proc sys etc usr alloc private data tmp/conf/file tmp/conf tmp/own tmp own local".split(" ");
     const movable = paths.filter((path) => spawnSync("mv", [path, `${path}.old`], { cwd, uid, gid }).status === 0);
     expect(movable).toEqual(["tmp/own", "own", "local"]);
+  });
+
+  test("a single file is not mounted in /secrets if other users can enter the allocation's folder", async () => {
+    const request = harness.request("true", { mounts: [{ ...volume("/secrets/ca", true), hostPath: "/etc/passwd" }] });
+    chmodSync(join(request.taskDirectory, ".."), 0o711);
+    await expect(harness.start(request)).rejects.toThrow("would open /secrets");
   });
 
   test("a forged /etc/group gives the task no other group", async () => {

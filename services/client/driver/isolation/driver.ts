@@ -25,7 +25,7 @@ import { lockMountPoints } from "./mount-points.ts";
 import { findRuntime, SYSTEM_PATH } from "./machine.ts";
 import {
   DEFAULT_USER,
-  furtherGroups,
+  supplementaryGroups,
   grantPrivileges,
   type IsolationOptions,
   type RequestedPrivileges,
@@ -117,7 +117,7 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
     );
     if (!privileges.ok) return privileges;
     this.#shellLibraries ??= shellLibraries();
-    const trustedByRunc = furtherGroups(privileges.value).length > 0 ? ["/etc/group"] : [];
+    const trustedByRunc = supplementaryGroups(privileges.value).length > 0 ? ["/etc/group"] : [];
     const needed = [...readable, ...this.#shellLibraries, ...trustedByRunc];
     const ofNode = [...chrootMounts(chrootEnv, needed), ...writable.map((path) => bindMount(path, path, false))];
     const files = fileSystemOf(request, ofNode);

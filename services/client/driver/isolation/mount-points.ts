@@ -3,24 +3,27 @@
  * could replace while runc works on them as root. They and the folders above them must therefore belong to root.
  */
 import { chmodSync, chownSync, lstatSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { err, failureOf, ok, orThrow, type Result } from "#core/base";
-import { type Owner, type Pinned, pinInside } from "#client/confined";
+import { isWithin, type Owner, type Pinned, pinInside } from "#client/confined";
 import { type FileSystem, KERNEL_FOLDERS } from "./file-system.ts";
 
 /** The task's group can add entries to such a folder, but the sticky bit protects those of root. */
 const LOCKED_MODE = 0o1770;
-const NOT_ONLY_OWNER_WRITES = 0o022;
-const OTHERS_MAY_READ = 0o005;
+const OTHERS_MAY_WRITE = 0o022;
+const OTHERS_MAY_ENTER = 0o011;
+const WORLD_READABLE = 0o005;
 
 /** Creates the mount points in the task's own folder, and makes them immovable for `user`. */
 export function lockMountPoints({ root, inRoot }: FileSystem, user: Owner): Result<void> {
   try {
     using top = orThrow(pinInside(root, "."));
     lock(top, user);
-    for (const path of KERNEL_FOLDERS) lockPath(top, namesOf(path), true, user);
+    for (const path of [...KERNEL_FOLDERS, "/private"]) lockPath(top, namesOf(path), true, user);
     for (const { hostPath, taskPath } of inRoot) {
       const isFolder = statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() ?? true;
+      if (isWithin("/secrets", dirname(taskPath)) && isOpenToOthers(dirname(root)))
+        throw new Error(`mounting ${taskPath} would open /secrets to the user's group; choose another destination`);
       lockPath(top, namesOf(taskPath), isFolder, user);
     }
     return ok(undefined);
@@ -41,9 +44,13 @@ function lockPath(parent: Pinned, [name, ...rest]: readonly string[], isFolder: 
 }
 
 function lock({ path, stats }: Pinned, user: Owner): void {
-  if (stats.uid === 0 && (stats.mode & NOT_ONLY_OWNER_WRITES) === 0) return;
+  if (stats.uid === 0 && (stats.mode & OTHERS_MAY_WRITE) === 0) return;
   chownSync(path, 0, user.gid);
-  chmodSync(path, stats.isDirectory() ? LOCKED_MODE | (stats.mode & OTHERS_MAY_READ) : stats.mode & 0o644);
+  chmodSync(path, stats.isDirectory() ? LOCKED_MODE | (stats.mode & WORLD_READABLE) : stats.mode & 0o644);
+}
+
+function isOpenToOthers(folder: string): boolean {
+  return (statSync(folder).mode & OTHERS_MAY_ENTER) !== 0;
 }
 
 function namesOf(path: string): string[] {

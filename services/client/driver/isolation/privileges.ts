@@ -104,6 +104,6 @@ function grantHostModes({ driver, options }: Policy, requested: RequestedPrivile
 }
 
 /** Returns the groups besides the primary one. runc 1.1 first looks each number up as a name in the task's /etc/group. */
-export function furtherGroups({ user, groups }: Pick<Privileges, "user" | "groups">): number[] {
+export function supplementaryGroups({ user, groups }: Pick<Privileges, "user" | "groups">): number[] {
   return groups.filter((gid) => gid !== user.gid);
 }

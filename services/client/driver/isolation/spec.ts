@@ -6,7 +6,7 @@ import type { LaunchRequest, TaskDevice, TaskMount } from "#client/driver/contra
 import { CONTAINER_INIT } from "#client/supervisor";
 import { bindMount, type FileSystem } from "./file-system.ts";
 import { SYSTEM_PATH } from "./machine.ts";
-import { furtherGroups, type Privileges } from "./privileges.ts";
+import { supplementaryGroups, type Privileges } from "./privileges.ts";
 import { seccompFilter } from "./seccomp.ts";
 
 /** Everything that has been decided about a container. */
@@ -107,7 +107,7 @@ function processOf({ words, cwd, env, privileges: { user, groups, capabilities }
     args: [INIT_PATH, "-c", CONTAINER_INIT, "drover", ...(cwd === "/" ? words : inFolder(cwd, words))],
     cwd: "/",
     env: envList(env),
-    user: { uid: user.uid, gid: user.gid, additionalGids: furtherGroups({ user, groups }) },
+    user: { uid: user.uid, gid: user.gid, additionalGids: supplementaryGroups({ user, groups }) },
     capabilities: {
       bounding: capabilities,
       permitted: capabilities,
