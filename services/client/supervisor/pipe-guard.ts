@@ -30,6 +30,8 @@ const RECENT_LOOKS = 100;
  * long waits would otherwise be too rare to reach `BLOCKS_MAX`.
  */
 const BLOCKS_PER_WAIT_MAX = 3;
+/** A holder outside the run that owns the pipe counts this often, because only a search of the whole machine finds it. */
+const BLOCKS_PER_FOREIGN_HOLDER = 5;
 /** A wait that outlasts this many looks is logged, and the costly search for its cause is then repeated only that often. */
 const STUCK_LOOKS = 30;
 const WARNED_MAX = 1000;
@@ -110,8 +112,9 @@ export class PipeGuard {
     // Every write holds the lock for a moment, which is nobody's fault.
     if (splicers.length === 0 || lockWaitOf(pid)?.id !== wait.id) return;
     interrupt(splicers);
+    const blocks = holder === owner ? Math.min(age + 1, BLOCKS_PER_WAIT_MAX) : BLOCKS_PER_FOREIGN_HOLDER;
     // If the holder is not known, the owner answers for having passed its pipe on.
-    if (owner !== undefined) return this.#blame(holder ?? owner, Math.min(age + 1, BLOCKS_PER_WAIT_MAX));
+    if (owner !== undefined) return this.#blame(holder ?? owner, blocks);
     this.#logger.log("warn", "the supervisor could not open or close a locked pipe; interrupted the possible holders", {
       threads: splicers.map((splicer) => splicer.pid).join(","),
     });
