@@ -381,7 +381,8 @@ test.runIf(isRoot)("a replacement on a full disk waits for the data of a sticky 
   servers.place(allocationOf(newId(1), jobWith("echo kept > ../alloc/data/file")));
   await reached(servers, newId(1), "complete");
   const emptied = fill(disk);
-  servers.place(allocationOf(newId(2), jobWith("cat ../alloc/data/file"), { previousAllocation: newId(1) }));
+  const changed = { ...jobWith("cat ../alloc/data/file"), version: 1 };
+  servers.place(allocationOf(newId(2), changed, { previousAllocation: newId(1) }));
   await eventually("the reason is logged", () =>
     logger.lines.some((line) => line.includes("cannot create the data of")),
   );
