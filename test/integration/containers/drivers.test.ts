@@ -186,6 +186,17 @@ withBoth("%s mounts files of the allocation, but none of the node (CVE-2020-2834
   expect(await open.task("cat /x/local/conf; ls -d /named", { mount }).run()).toMatchObject({ stdout: "set/named\n" });
 });
 
+withBoth("%s gives a task no empty files if it does not see the agent's mounts", async (kind) => {
+  // Without the mounts, the folders look as they do from another mount namespace.
+  using socket = new FaultySocket(daemonOf(kind), "/containers/create", () => {
+    const paths = readFileSync("/proc/self/mounts", "utf8").split(" ");
+    execFileSync("umount", paths.filter((path) => path.startsWith(rig.folder)).reverse());
+  });
+  using rig = new DriverRig(daemonOf(kind), { endpoint: socket.endpoint });
+  const task = rig.task("true", { volumes: ["local/data:/data"] });
+  expect(JSON.stringify(await task.attempt())).toContain("the daemon does not see the agent's mounts");
+});
+
 withBoth("%s removes dangling containers of its own node only", async (kind) => {
   const daemon = daemonOf(kind);
   using rig = new DriverRig(daemon);

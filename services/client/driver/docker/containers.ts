@@ -22,7 +22,7 @@ import { Records, type RunRecord } from "./records.ts";
 import { ContainerRun, isAlive } from "./run.ts";
 import type { Launch, Setup } from "./setup.ts";
 import { containerName, ownerOf, pauseContainer, taskContainer } from "./specification.ts";
-import { Staging } from "./staging.ts";
+import { explainUnseenMounts, Staging } from "./staging.ts";
 import { finishStart, isUnanswered, isUnstarted, startOnce } from "./start.ts";
 
 const TIDY_EVERY_MS = 2_000;
@@ -213,12 +213,14 @@ export class Containers {
       HostConfig: { ...container.value.HostConfig, ...mounts.value },
     };
     const id = await this.#create(containerName(request), body, config.container_exists_attempts, signal);
-    return id.ok ? ok(recordOf(launch, id.value, ports.value)) : id;
+    return id.ok ? ok(recordOf(launch, id.value, ports.value)) : explainUnseenMounts(id);
   }
 
   async #startTask(runId: string, record: RunRecord, watcher: RunWatcher, signal: AbortSignal): Promise<Started> {
     const recorded = this.#records.write("run", runId, record);
-    const seen = recorded.ok ? await startOnce(this.#daemon, record.containerId, signal) : recorded;
+    const seen = recorded.ok
+      ? explainUnseenMounts(await startOnce(this.#daemon, record.containerId, signal))
+      : recorded;
     if (!seen.ok)
       return FINAL.test(seen.failure.message.slice(0, ERROR_LENGTH_MAX)) ? err("invalid", seen.failure.message) : seen;
     void this.#watch(runId, record, watcher, seen.value);

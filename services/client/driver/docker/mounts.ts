@@ -6,7 +6,7 @@ import { err, ok, type Result } from "#core/base";
 import { isWithin, pinInside } from "#client/confined";
 import { isolatedDirectories } from "#client/driver/contract";
 import type { ContainerConfig, Launch } from "./setup.ts";
-import { Staging } from "./staging.ts";
+import type { Staging } from "./staging.ts";
 
 const PROPAGATIONS = { private: "rprivate", "host-to-task": "rslave", bidirectional: "rshared" };
 /** The daemons join paths and options with these characters, so a path that contains one could add options. */
@@ -109,7 +109,7 @@ async function confinedSource(
   if (!found.ok) return err("invalid", `cannot mount "${bind.source}": ${found.failure.message}`);
   using pinned = found.value;
   // No container can change the top of its task's folder. For agents that cannot stage, docs/drivers.md states the risk.
-  const isDirect = isOwn ? dirname(path) === root || !Staging.isPossible() : path === root;
+  const isDirect = isOwn ? dirname(path) === root || !staging.isPossible : path === root;
   return isDirect ? ok(path) : await staging.hold(pinned);
 }
 
