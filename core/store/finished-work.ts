@@ -35,8 +35,21 @@ export function hasFinishedBeforeStop(store: Store, slot: number): boolean {
 function wasOnlyScaled(store: Store, before: Job, job: Job): boolean {
   if (before.createIndex !== job.createIndex) return false;
   const later = store.versionsOf(job.namespace, job.id).filter(({ version }) => version > before.version);
-  const wanted = withoutCounts(job);
-  return [before, ...later].every((version) => hasSameSpec(withoutCounts(version), wanted));
+  return [before, ...later].every((version) => differsOnlyInCounts(version, job));
+}
+
+/**
+ * Whether `job` is known to ask for the same work as `before`, for callers that lack the versions in between. One of
+ * those could be a stop, so only the very next version can be recognised as a change of counts.
+ */
+export function isKnownAsSameWork(before: Job, job: Job): boolean {
+  if (isSameVersion(before, job)) return true;
+  const isNext = job.createIndex === before.createIndex && job.version === before.version + 1;
+  return job.type === "batch" && isNext && differsOnlyInCounts(before, job);
+}
+
+function differsOnlyInCounts(one: Job, other: Job): boolean {
+  return hasSameSpec(withoutCounts(one), withoutCounts(other));
 }
 
 function withoutCounts(job: Job): Job {

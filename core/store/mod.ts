@@ -54,7 +54,7 @@ export { isMigrating, transitionAt } from "./transition.ts";
 export { DEFAULT_HOST_NETWORK, hostNetworkAddresses, type NodeAddresses } from "./node-addresses.ts";
 export { noRestoration, type Restoration } from "./restoration.ts";
 export { hasSameSpec } from "./spec.ts";
-export { finishedWorkFinder, hasFinishedBeforeStop } from "./finished-work.ts";
+export { finishedWorkFinder, hasFinishedBeforeStop, isKnownAsSameWork } from "./finished-work.ts";
 export { isBaselineAt } from "./baseline.ts";
 export { csiClaimKey } from "./csi-tables.ts";
 export { csiPluginSummary, csiVolumeStub, readCsiPlugin, readCsiVolume } from "./read-csi.ts";

@@ -1,5 +1,6 @@
-import { type Allocation, hasEnded, isSameVersion } from "#core/model";
+import { type Allocation, hasEnded } from "#core/model";
 import { events } from "#core/runner";
+import { isKnownAsSameWork } from "#core/store";
 import type { AllocRunner } from "#client/alloc";
 import type { AllocationBatch } from "#client/link";
 import { isListedAsFinished } from "./listed-status.ts";
@@ -105,7 +106,7 @@ export class Predecessors {
 /** Whether `next` has the same work as `earlier`, and nobody has asked for another run, as `alloc stop` does. */
 function standsInFor(next: Allocation, { job, namespace, name, desiredTransition }: Allocation): boolean {
   if (!job || !next.job || desiredTransition.migrate || desiredTransition.reschedule) return false;
-  return namespace === next.namespace && name === next.name && isSameVersion(job, next.job);
+  return namespace === next.namespace && name === next.name && isKnownAsSameWork(job, next.job);
 }
 
 /** Completes a replacement without starting its tasks. The servers then count its work as done. */

@@ -118,23 +118,27 @@ test("work that has reached its time limit stays complete when the servers take 
 });
 
 test.each([
-  { type: "batch", version: 0, migrate: false, runs: false },
-  { type: "sysbatch", version: 0, migrate: false, runs: false },
-  { type: "batch", version: 1, migrate: false, runs: true },
-  { type: "sysbatch", version: 1, migrate: false, runs: true },
+  { type: "batch", version: 0, runs: false },
+  { type: "sysbatch", version: 0, runs: false },
+  { type: "batch", version: 1, runs: true },
+  { type: "sysbatch", version: 1, scaled: true, runs: true },
+  { type: "batch", version: 1, scaled: true, runs: false },
+  { type: "batch", version: 2, scaled: true, runs: true },
   { type: "batch", version: 0, migrate: true, runs: true },
   { type: "sysbatch", version: 0, migrate: true, runs: true },
-] as const)("lost work finishes while its replacement waits: %o", async ({ type, version, migrate, runs }) => {
+] as const)("lost work finishes while its replacement waits: %o", async ({ type, version, runs, ...change }) => {
   const script = `: >ran; until [ -e ${pathOf("main/go")} ]; do sleep 0.05; done`;
   const job = { ...jobOf("work", "batch", [shellTask("main", script)], { shutdownDelayNs: 600e9 }), type };
   const first = allocationOf(ALLOC_ID, job);
   servers.place(first);
   await eventually("the task runs", () => report()?.status.status === "running");
   const id = ALLOC_ID.replace(/1$/, "2");
-  const desiredTransition = { ...first.desiredTransition, migrate };
+  const desiredTransition = { ...first.desiredTransition, migrate: "migrate" in change };
+  const scaled = { taskGroups: job.taskGroups?.map((group) => ({ ...group, count: 2 })) ?? null };
+  const next = version === 0 ? job : { ...job, version, ...("scaled" in change ? scaled : { priority: 60 }) };
   servers.place(
     { ...first, desiredStatus: "stop", clientStatus: "lost", desiredTransition },
-    allocationOf(id, { ...job, version }, { previousAllocation: type === "batch" ? ALLOC_ID : "" }),
+    allocationOf(id, next, { previousAllocation: type === "batch" ? ALLOC_ID : "" }),
   );
   await eventually("the replacement waits", () => client.allocations.waitingCount === 1);
   writeFileSync(pathOf("main/go"), "");
