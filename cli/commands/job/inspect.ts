@@ -49,7 +49,12 @@ async function readSource(context: Context, options: Options): Promise<Result<Jo
   const newest = flags.has("version") ? undefined : await api.read("job.read", Job, options);
   if (newest && !newest.ok) return newest;
   const version = flags.int("version") ?? newest?.value.version ?? 0;
-  return api.read("job.submission", JobSubmission, { ...options, query: { ...options.query, version } });
+  const source = await api.read("job.submission", JobSubmission, { ...options, query: { ...options.query, version } });
+  if (source.ok || source.failure.code !== "not_found") return source;
+  const history = `\`${context.program} job history ${options.params.id}\``;
+  return err("not_found", source.failure.message, {
+    hint: `no file is kept for version ${version}, for example because scaling created it; leave out -hcl, or choose a -version from ${history}`,
+  });
 }
 
 /** Adds the values of the variables to the source as comments. */

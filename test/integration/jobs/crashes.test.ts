@@ -83,3 +83,9 @@ test("scaling a stopped job says that nothing will run", async () => {
   await cli("job", "stop", "-detach", "stopped");
   expect((await cli("job", "scale", "-detach", "stopped", "2")).out).toContain("hint: the job is stopped");
 });
+
+test("inspecting the file of a scaled job says why there is none", async () => {
+  await cli("job", "run", "-detach", "-json", writeJob("scaled", "exec sleep 600"));
+  await cli("job", "scale", "-detach", "scaled", "0");
+  expect(JSON.stringify(await cli("job", "inspect", "-hcl", "scaled"))).toContain("no file is kept for version 1");
+});
