@@ -9,6 +9,7 @@ export {
   makeNew,
   type Owner,
   PATH_LENGTH_MAX,
+  OTHERS_MAY_WRITE,
   PATH_ONLY,
   type Pinned,
   pinInside,

@@ -22,6 +22,8 @@ const IS_LINUX = process.platform === "linux";
  */
 export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
+/** The bits of a mode that let anybody but the owner write. */
+export const OTHERS_MAY_WRITE = 0o022;
 const FOLDER_MODE = 0o755;
 const LINKS_MAX = 40;
 /** The maximum number of names in one path and the targets of its links. Empty names and `.` cost time, so they count. */

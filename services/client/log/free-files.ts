@@ -4,9 +4,9 @@
  */
 import { close, closeSync, constants, fstatSync, openSync, unlinkSync } from "node:fs";
 import { platform } from "node:os";
+import { PATH_ONLY } from "#client/confined";
 import type { LogPace } from "./log-pace.ts";
 
-const O_PATH = 0o10000000;
 /** Files up to this size are freed at once. */
 const TINY_BYTES = 64 * 1024;
 /** Files above this size have a queue of their own, so that they do not hold up ordinary rotations. */
@@ -27,7 +27,7 @@ export function closeFile(file: number, pace: LogPace): void {
 export function removeFile(path: string, pace: LogPace): void {
   // Only Linux can hold a file without opening it, which matters because it may be a device.
   if (platform() !== "linux") return unlinkSync(path);
-  const file = openSync(path, O_PATH | constants.O_NOFOLLOW);
+  const file = openSync(path, PATH_ONLY | constants.O_NOFOLLOW);
   try {
     unlinkSync(path);
   } finally {

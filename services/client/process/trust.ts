@@ -3,7 +3,7 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { err, failureOf, ok, type Result } from "#core/base";
 
 const GROUP_MAY_WRITE = 0o020;
-const OTHERS_MAY_WRITE = 0o002;
+const WORLD_MAY_WRITE = 0o002;
 const STICKY = 0o1000;
 
 /**
@@ -42,7 +42,7 @@ function refuse(path: string, safeMode: number): Result<never> | undefined {
     return err("denied", `${path} belongs to another user (${uid})`, {
       hint: `run \`chown -h ${ownUid} ${path}\` if you trust its content`,
     });
-  const isOpen = (mode & (OTHERS_MAY_WRITE | (gid === 0 ? 0 : GROUP_MAY_WRITE))) !== 0;
+  const isOpen = (mode & (WORLD_MAY_WRITE | (gid === 0 ? 0 : GROUP_MAY_WRITE))) !== 0;
   if (!isOpen || entry.isSymbolicLink() || (mode & safeMode) !== 0) return undefined;
   return err("denied", `other users may write to ${path}`, {
     hint: `run \`chmod go-w ${path}\` if you trust its content`,

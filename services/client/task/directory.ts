@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, type Failure, ok, type Result } from "#core/base";
-import { makeNew, type Owner } from "#client/confined";
+import { makeNew, OTHERS_MAY_WRITE, type Owner } from "#client/confined";
 import { disarmTree } from "./disarm-tree.ts";
 
 /** The folders of an allocation. All its tasks share `alloc/data`, `alloc/logs` and `alloc/tmp`. */
@@ -69,7 +69,6 @@ const SECRET_MODE = 0o700;
 /** Other users may pass through the allocation's folder, but not list it. */
 const ROOT_MODE = 0o711;
 const GROUP_ROOT_MODE = 0o710;
-const OTHERS_MAY_WRITE = 0o022;
 
 /**
  * Creates the folder of an allocation if it is missing, and closes it to the users of the node, except for the members

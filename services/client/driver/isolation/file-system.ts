@@ -116,7 +116,7 @@ function classify(
   };
 }
 
-function isSingleFile({ hostPath }: TaskMount): boolean {
+export function isSingleFile({ hostPath }: TaskMount): boolean {
   return statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() === false;
 }
 

@@ -5,12 +5,11 @@
 import { chmodSync, chownSync, lstatSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, failureOf, ok, orThrow, type Result } from "#core/base";
-import { isWithin, type Owner, type Pinned, pinInside } from "#client/confined";
-import { type FileSystem, KERNEL_FOLDERS } from "./file-system.ts";
+import { isWithin, OTHERS_MAY_WRITE, type Owner, type Pinned, pinInside } from "#client/confined";
+import { type FileSystem, isSingleFile, KERNEL_FOLDERS } from "./file-system.ts";
 
 /** The task's group can add entries to such a folder, but the sticky bit protects those of root. */
 const LOCKED_MODE = 0o1770;
-const OTHERS_MAY_WRITE = 0o022;
 const OTHERS_MAY_ENTER = 0o011;
 const WORLD_READABLE = 0o005;
 
@@ -20,11 +19,11 @@ export function lockMountPoints({ root, inRoot }: FileSystem, user: Owner): Resu
     using top = orThrow(pinInside(root, "."));
     lock(top, user);
     for (const path of [...KERNEL_FOLDERS, "/private"]) lockPath(top, namesOf(path), true, user);
-    for (const { hostPath, taskPath } of inRoot) {
-      const isFolder = statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() ?? true;
+    for (const mount of inRoot) {
+      const { taskPath } = mount;
       if (isWithin("/secrets", dirname(taskPath)) && isOpenToOthers(dirname(root)))
         throw new Error(`mounting ${taskPath} would open /secrets to the user's group; choose another destination`);
-      lockPath(top, namesOf(taskPath), isFolder, user);
+      lockPath(top, namesOf(taskPath), !isSingleFile(mount), user);
     }
     return ok(undefined);
   } catch (thrown) {
