@@ -187,6 +187,12 @@ suite("paths that a job chooses", () => {
     expect(await outputOf("id -G", { mounts: [etc] })).toBe("65534\n");
   });
 
+  test("a volume may not cover /etc/group if the user has several groups", async ({ skip }) => {
+    const user = /^(?:[^:\n]*:){3}(?!root\b)([^,\n]+)/m.exec(readFileSync("/etc/group", "utf8"))?.[1];
+    if (user === undefined) return skip("no user of this machine has several groups");
+    await expect(harness.run("true", { user, mounts: [volume("/etc")] })).rejects.toThrow("must not cover /etc/group");
+  });
+
   test("the errors of runc are explained", async () => {
     const network = { namespacePath: "/missing", hostname: "", hostsFile: undefined, resolvFile: undefined };
     const cases: [object, string][] = [
