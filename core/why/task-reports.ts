@@ -33,23 +33,30 @@ export function startObstacleAt(store: Store, slot: number): string {
 }
 
 /**
- * Reports one task that has exited and is waiting to be restarted. Its allocation counts as running in the meantime.
+ * Reports one task that has exited and is waiting to be restarted, and counts the other allocations with such a task.
+ * They all count as running in the meantime.
  */
 export function restartWaits({ store, slots }: Situation): JobWait[] {
   const running = slots.filter((slot) => store.allocations.isLiveAt(slot));
-  for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
-    const { id, namespace, taskGroup, taskStates } = readAllocationStub(store, slot, PARTS);
-    for (const [name, state] of Object.entries(taskStates ?? {})) {
-      const [exit, restart] = state?.events?.filter(({ type }) => type !== "Alloc Unhealthy").slice(-2) ?? [];
-      if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
-      const task = clipped(name);
-      const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
-      const target = taskArguments(namespace, id, task);
-      const remedy = `Read its errors with \`drover alloc logs -stderr ${target}\`.`;
-      return [empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy })];
-    }
+  const checked = running.slice(0, CHECKED_ALLOCATIONS_MAX);
+  const waits = checked.flatMap((slot) => restartWaitAt(store, slot) ?? []);
+  const [first] = waits;
+  if (first === undefined || waits.length === 1) return waits;
+  const count = `${checked.length < running.length ? "At least " : ""}${waits.length} of ${running.length}`;
+  return [{ ...first, message: `${count} allocations have a task that has exited. ${first.message}` }];
+}
+
+function restartWaitAt(store: Store, slot: number): JobWait | undefined {
+  const { id, namespace, taskGroup, taskStates } = readAllocationStub(store, slot, PARTS);
+  for (const [name, state] of Object.entries(taskStates ?? {})) {
+    const [exit, restart] = state?.events?.filter(({ type }) => type !== "Alloc Unhealthy").slice(-2) ?? [];
+    if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
+    const task = clipped(name);
+    const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
+    const remedy = `Read its errors with \`drover alloc logs -stderr ${taskArguments(namespace, id, task)}\`.`;
+    return empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy });
   }
-  return [];
+  return undefined;
 }
 
 /**

@@ -282,13 +282,18 @@ test.each([
 });
 
 /** Explains a rollout whose only task is in this state and has these events. */
-function askAfter(state: "pending" | "running", events: readonly Partial<TaskEvent>[], more: object = {}): string[] {
+function askAfter(
+  state: "pending" | "running",
+  events: readonly Partial<TaskEvent>[],
+  more: object = {},
+  count = 1,
+): string[] {
   const update = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 60e9 });
   const services = [
     empty(Service, { name: "web", provider: "consul" }),
     empty(Service, { name: "api", provider: "nomad" }),
   ];
-  const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ update, services })] })]);
+  const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ update, services, count })] })]);
   book.run();
   const taskStates = { main: empty(TaskState, { state, events: events.map((event) => empty(TaskEvent, event)) }) };
   const blank = { clientDescription: "", deploymentStatus: null, networkStatus: null, services: null };
@@ -330,6 +335,7 @@ test("a task that waits for its restart is explained with its exit code", () => 
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
   ]);
   expect(askAfter("running", [...events, { type: "Alloc Unhealthy" }])[0]).toBe("The job has a task that has exited.");
+  expect(askAfter("running", events, {}, 2)[1]).toContain("2 of 2 allocations have a task that has exited.");
   expect(askAfter("running", [...events, { type: "Started" }])).toEqual(["The only allocation runs."]);
 });
 
