@@ -9,7 +9,7 @@ import {
   nextPeriodicLaunchMs,
 } from "#core/model";
 import { columns, keyValues, timestamp } from "#cli/render";
-import { type Context, fail } from "#cli/shell";
+import { type Context, fail, hint } from "#cli/shell";
 import { statusText } from "./find.ts";
 import { regionsText } from "./follow-rollout.ts";
 
@@ -56,7 +56,20 @@ export async function showChildren(context: Context, job: Job): Promise<number> 
   return 0;
 }
 
-async function childrenOf({ api }: Context, { id, namespace }: Job): Promise<Result<JobListStub[]>> {
+/** Stopping a periodic or parameterized job does not stop the jobs that it has launched. */
+export async function hintAtLiveChildren(context: Context, parent: Pick<Job, "id" | "namespace">): Promise<void> {
+  const children = await childrenOf(context, parent);
+  const live = children.ok ? children.value.filter(({ status, stop }) => status !== "dead" && !stop) : [];
+  if (live[0] === undefined) return;
+  const statement =
+    live.length === 1 ? "1 job that it launched continues" : `${live.length} jobs that it launched continue`;
+  hint(context, `${statement}; to stop a launched job, give its own id, such as ${JSON.stringify(live[0].id)}`);
+}
+
+async function childrenOf(
+  { api }: Context,
+  { id, namespace }: Pick<Job, "id" | "namespace">,
+): Promise<Result<JobListStub[]>> {
   const found = await api.list("jobs.list", JobListStub, { query: { namespace, prefix: `${id}/` } });
   return found.ok ? ok(found.value.filter((child) => child.parentId === id)) : found;
 }

@@ -1,6 +1,7 @@
 import { failure, product, shortId } from "#core/base";
 import { AllocListStub, isSilent, JobDeregisterResponse, NodeListStub } from "#core/model";
 import { type Command, confirm, type Context, fail, failUsage, hint } from "#cli/shell";
+import { hintAtLiveChildren } from "./children.ts";
 import { findJob } from "./find.ts";
 import { followChange } from "./follow-change.ts";
 
@@ -63,8 +64,9 @@ async function stop(context: Context, wanted: string): Promise<number> {
     hint(context, "the job continues in its other regions; -global stops it in all of them");
   if (evalId === "" && (rolloutId === "" || flags.bool("detach"))) {
     // A periodic or parameterized job has no allocations, so there is nothing to follow.
-    if (context.program !== product.compatibleName)
-      io.out(`Job ${JSON.stringify(id)} is ${flags.bool("purge") ? "removed" : "stopped"}\n`);
+    if (context.program === product.compatibleName) return 0;
+    io.out(`Job ${JSON.stringify(id)} is ${flags.bool("purge") ? "removed" : "stopped"}\n`);
+    await hintAtLiveChildren(context, found.value);
     return 0;
   }
   if (flags.bool("detach")) {

@@ -146,6 +146,16 @@ test("a dispatch with -wait fails if the job is scaled down before its work is d
   expect(await waiting).toMatchObject({ code: 1, out: expect.stringContaining("was interrupted") as string });
 });
 
+test("stopping a parameterized job says that its children continue", async () => {
+  const { Job } = scriptJob("parent", "exec sleep 900", { type: "batch" }) as { Job: object };
+  await agent.call("/v1/jobs", { Job: { ...Job, ParameterizedJob: {} } });
+  const { DispatchedJobID: child } = await agent.call<{ DispatchedJobID: string }>("/v1/job/parent/dispatch", {});
+  const stop = async (id: string) => (await drover(["job", "stop", "-detach", id], folder, agent.address)).out;
+  expect(await stop("parent")).toContain("1 job that it launched continues");
+  await stop(child);
+  expect(await stop("parent")).not.toContain("continue");
+});
+
 test("a group is scaled up and down within the limits of its policy", async () => {
   const more = { type: "batch", group: { Scaling: { Enabled: true, Min: 1, Max: 3 } } };
   await agent.call("/v1/jobs", scriptJob("crew", "exec sleep 900", more));
