@@ -8,16 +8,12 @@ import {
   type TlsOptions,
   TLSSocket,
 } from "node:tls";
-import { callerOf, CallerQuota } from "#core/api";
 import { type Clock, type Logger, ok, product, type Result } from "#core/base";
 import type { LinkTls } from "#client/link";
+import { Handshakes } from "./handshakes.ts";
 import type { AgentOptions } from "./options.ts";
 import { expiryWarning, hasRole, readTlsFiles, serverRegionsIn, type TlsFiles } from "./tls-files.ts";
 
-/** The time that a caller has for its TLS handshake. */
-const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** The maximum number of unfinished TLS handshakes from one address on one port. */
-const HANDSHAKES_MAX = 256;
 const EXPIRY_CHECK_MS = 3_600_000;
 
 /** The certificates of an agent, and the listeners and connections that use them. */
@@ -125,43 +121,14 @@ export class AgentTls {
       else socket.destroy();
     });
     listener.removeAllListeners("connection").on("connection", (socket: Socket) => {
-      if (Reflect.get(socket, "server") !== listener) serve(socket);
-      else if (handshakes.begin(socket)) acceptor.emit("connection", socket);
-      else socket.destroy();
+      if (Reflect.get(socket, "server") !== listener) return serve(socket);
+      handshakes.begin(socket);
+      acceptor.emit("connection", socket);
     });
-  }
-}
-
-/** Limits unfinished handshakes, which the connection limits of HTTP and RPC do not see. */
-class Handshakes {
-  readonly #quota = new CallerQuota(HANDSHAKES_MAX);
-  readonly #pending = new Map<string, () => void>();
-
-  begin(socket: Socket): boolean {
-    const [caller, key] = [callerOf(socket), endpointsOf(socket)];
-    if (!this.#quota.take(caller)) return false;
-    const timer = setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS);
-    const release = (): void => {
-      clearTimeout(timer);
-      socket.off("close", release);
-      this.#pending.delete(key);
-      this.#quota.release(caller);
-    };
-    this.#pending.set(key, release);
-    socket.on("error", () => undefined).on("close", release);
-    return true;
-  }
-
-  finish(socket: Socket): void {
-    this.#pending.get(endpointsOf(socket))?.();
   }
 }
 
 function certificateOf(socket: Socket): X509Certificate | undefined {
   const raw = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
   return raw && new X509Certificate(raw);
-}
-
-function endpointsOf({ remoteAddress, remotePort, localAddress }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

@@ -5,8 +5,9 @@ import { connect as connectHttp2, createSecureServer } from "node:http2";
 import { get } from "node:https";
 import { type AddressInfo, createConnection } from "node:net";
 import { join } from "node:path";
+import { Duplex, PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
-import type { TLSSocket } from "node:tls";
+import { connect as connectTls, type TLSSocket } from "node:tls";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
 import { methods } from "#core/rpc";
@@ -118,6 +119,26 @@ test("RPC accepts only agents, and only servers as peers", async () => {
   expect(await callAsPeer("https", files("cli"))).toBe("closed");
   expect(await callAsPeer("https", files("client"))).toContain("not that of a server");
   expect(await callAsPeer("https", files("server"))).toContain("greeting");
+});
+
+test("silent connections from the address of a node neither refuse nor end its handshake", async () => {
+  const open = () => createConnection(splitAddress(leader.rpcAddress)).on("error", () => undefined);
+  const flood = async (): Promise<void> => {
+    const silent = Array.from({ length: 300 }, () => open().resume());
+    onTestFinished(() => silent.forEach((socket) => socket.destroy()));
+    await until("the server has ended the surplus", () => silent.filter(({ closed }) => !closed).length <= 256);
+  };
+  await flood();
+  // The server's answer is held back during the second flood, as a long round trip would do.
+  const [wire, answers] = [open(), new PassThrough()];
+  onTestFinished(() => void wire.destroy());
+  const socket = Duplex.from({ readable: answers, writable: wire });
+  const secured = connectTls({ ...files("client"), socket, servername: "localhost" }).on("error", () => undefined);
+  await once(wire, "readable");
+  await flood();
+  wire.pipe(answers);
+  const { done } = await secured[Symbol.asyncIterator]().next();
+  expect(done).toBe(false);
 });
 
 test("RPC accepts server and client certificates with Nomad-style names", async () => {
