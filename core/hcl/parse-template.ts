@@ -193,9 +193,10 @@ class TemplateReader {
   private close(what: string, start: number): boolean | undefined {
     const { scanner } = this.state;
     if (scanner.kind !== "}" && scanner.kind !== "~}") {
+      const opening = this.text.slice(start, start + 2);
       this.state.fault(
         `Unclosed template ${what}`,
-        `Expected "}" to close what begins with "${this.text.slice(start, start + 2)}".`,
+        `Expected "}" to close what begins with "${opening}". To keep these characters as text, write "${opening[0]}${opening}".`,
       );
       return undefined;
     }

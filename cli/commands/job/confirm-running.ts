@@ -15,7 +15,7 @@ import type { FoundJob } from "./find.ts";
 import { followChange, type JobName } from "./follow-change.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
-import { whyCommand } from "./why-hint.ts";
+import { jobCommand, whyCommand } from "./why-hint.ts";
 
 /** Follows a registration, and then checks that the job runs, unless a rollout across regions has shown that. */
 export async function followUntilRunning(context: Context, job: JobName, answer: JobRegisterResponse): Promise<number> {
@@ -75,7 +75,11 @@ function readJob(context: Context, { id, namespace }: JobName): Promise<Result<J
 async function explainUnchanged(context: Context, job: Job, failedIds: readonly string[]): Promise<number> {
   if (failedIds.length === 0) return explainFailedDeployment(context, job);
   const message = `The job has not changed, so its failed allocations were not started again: ${failedIds.join(", ")}`;
-  const hint = "change the job to start them again; a new value in its `meta` block is enough";
+  // A new version of a batch job would also repeat the work that has succeeded.
+  const hint =
+    job.type === "batch"
+      ? `correct the job, or repeat only the failed work with \`${jobCommand("eval -force-reschedule", job)}\``
+      : "change the job to start them again; a new value in its `meta` block is enough";
   return fail(context, "", err("invalid", message, { hint }).failure);
 }
 

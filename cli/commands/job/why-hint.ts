@@ -30,6 +30,10 @@ export async function showObstacles(context: Context, job: JobName): Promise<voi
   for (const group of explained.value.groups ?? []) io.err(`\n${nameRegion(obstaclesText(group), api.region)}\n`);
 }
 
-export function whyCommand({ id, namespace }: JobName): string {
-  return `drover job why${namespace === "default" || namespace === "" ? "" : ` -namespace ${namespace}`} ${id}`;
+export function whyCommand(job: JobName): string {
+  return jobCommand("why", job);
+}
+
+export function jobCommand(words: string, { id, namespace }: JobName): string {
+  return `drover job ${words}${namespace === "default" || namespace === "" ? "" : ` -namespace ${namespace}`} ${id}`;
 }

@@ -270,8 +270,9 @@ export class Jobs {
     if (priorVersion !== undefined && current.version !== priorVersion)
       return err("invalid", `Current job has version ${current.version}; enforcing version ${priorVersion}`);
     const wanted = store.jobVersion(namespace, jobId, version);
-    if (!wanted) return err("invalid", `${place} at version ${version} not found`);
-    if (version === current.version) return err("invalid", "can't revert to current version");
+    const hint = "`drover job history` lists the versions of a job";
+    if (!wanted) return err("invalid", `${place} at version ${version} not found`, { hint });
+    if (version === current.version) return err("invalid", "can't revert to current version", { hint });
     return ok({
       submitter,
       job: { ...wanted, stop: false, stable: false, submitTimeMs: 0, versionTag: null },

@@ -134,9 +134,16 @@ test("running an unchanged job that has failed says how to start it again, and t
   expect((await cli(agent.address, "job", "run", "job.hcl")).code).toBe(1);
   writeFileSync(file, "");
   const again = await cli(agent.address, "job", "run", "job.hcl");
-  expect([again.code, again.out]).toEqual([1, expect.stringContaining("a new value in its `meta` block is enough")]);
-  writeFileSync(join(folder, "job.hcl"), job({ ...written, top: `${top}\nmeta {\n attempt = "2"\n}` }));
-  expect(await cli(agent.address, "job", "run", "job.hcl")).toMatchObject({ code: 0 });
+  expect([again.code, again.out]).toEqual([1, expect.stringContaining("`drover job eval -force-reschedule flag`")]);
+  expect(await cli(agent.address, "job", "eval", "-force-reschedule", "flag")).toMatchObject({ code: 0 });
+  await until("the work is done", async () =>
+    JSON.stringify(await agent.call("/v1/job/flag/allocations")).includes('"ClientStatus":"complete"'),
+  );
+});
+
+test("shell syntax in an argument gets the advice to escape it", async () => {
+  writeFileSync(join(folder, "job.hcl"), job({ command: "echo ${X:-3}" }));
+  expect((await cli(agent.address, "job", "validate", "job.hcl")).out).toContain('as text, write "$${"');
 });
 
 test("after Ctrl-C, job run says that the servers continue to start the job", async () => {

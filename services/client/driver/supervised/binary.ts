@@ -33,9 +33,13 @@ export function findBinary(search: BinarySearch): Result<string> {
     if (problem === undefined) return ok(candidate);
     refusal ??= `binary "${candidate}" ${problem}`;
   }
-  const isRelativePath = !isAbsolute(search.command) && search.command.includes("/");
-  const place = isRelativePath ? " in the task's directory; write an absolute path for a program of the node" : "";
-  return err("not_found", refusal ?? `binary "${search.command}" could not be found${place}`);
+  return err("not_found", refusal ?? `binary "${search.command}" could not be found${adviceFor(search.command)}`);
+}
+
+function adviceFor(command: string): string {
+  if (command.includes(" ")) return "; write only the program in command, and its arguments in args";
+  const isRelativePath = !isAbsolute(command) && command.includes("/");
+  return isRelativePath ? " in the task's directory; write an absolute path for a program of the node" : "";
 }
 
 /**

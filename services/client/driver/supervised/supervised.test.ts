@@ -45,6 +45,7 @@ describe("binary", () => {
     rmSync(join(folder, "path"), { recursive: true });
     symlinkSync("path", join(folder, "path"));
     expect(find("nothing")).toMatchObject({ failure: { message: 'binary "nothing" could not be found' } });
+    expect(JSON.stringify(find("echo hi"))).toContain("its arguments in args");
   });
 
   test("the error says whether a command is missing or may not be executed", () => {
