@@ -179,3 +179,16 @@ test("a node with stop_on_client_after tries to reach the servers at least ten t
   await time.pass(30_000);
   expect(calls.length).toBeGreaterThanOrEqual(10);
 });
+
+test("a node tries every second while it is about to be marked as down, and less often afterwards", async () => {
+  const attemptsIn = async (durationMs: number): Promise<number> => {
+    calls = [];
+    await time.pass(durationMs);
+    return calls.length;
+  };
+  presence.start();
+  answers = Array.from({ length: 100 }, () => err("unavailable", "away"));
+  await time.pass(15_000);
+  expect(await attemptsIn(15_000)).toBeGreaterThanOrEqual(15);
+  expect(await attemptsIn(30_000)).toBeLessThanOrEqual(5);
+});

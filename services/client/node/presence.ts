@@ -13,6 +13,9 @@ import type { Lease, NodeCredentials, ServerLink } from "#client/link";
 const REGISTER_RETRY_MS = 15_000;
 const FIRST_RETRY_MS = 250;
 const TTL_MIN_MS = 100;
+/** The time after the end of a lease in which the node may still be saved. It is twice the default `heartbeat_grace`. */
+const GRACE_MS = 20_000;
+const GRACE_RETRY_MS = 1000;
 
 export interface PresenceOptions {
   readonly link: Pick<ServerLink, "register" | "heartbeat">;
@@ -187,10 +190,15 @@ export class Presence {
     const what = this.#isRegistered ? "heartbeat" : "registration";
     this.#options.logger.log("warn", `${what} failed: ${message}`, hint === undefined ? {} : { hint });
     this.#startOver();
-    // A long pause could let `stop_on_client_after` expire although the servers are back.
-    const longestMs = Math.min(REGISTER_RETRY_MS, (this.#options.silenceLimitMs() ?? Infinity) / 10);
-    const backoffMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures++, longestMs);
+    const backoffMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures++, this.#longestPauseMs());
     this.#soon(backoffMs / 2 + this.#options.random.below(Math.ceil(backoffMs / 2) + 1));
+  }
+
+  /** A longer pause could let `stop_on_client_after` expire, or get the node marked as down, although the servers are back. */
+  #longestPauseMs(): number {
+    const leftMs = this.#leaseEnd.monotonicMs - this.#options.clock.monotonicMs();
+    const forLeaseMs = leftMs > -GRACE_MS ? Math.max(leftMs, GRACE_RETRY_MS) : Infinity;
+    return Math.min(REGISTER_RETRY_MS, forLeaseMs, (this.#options.silenceLimitMs() ?? Infinity) / 10);
   }
 
   /**
