@@ -22,6 +22,8 @@ export interface ServerLink {
    * the node.
    */
   heartbeat(beat: Heartbeat, signal: AbortSignal): Promise<Result<Lease>>;
+  /** Moves to another server if that one reaches the leader sooner than the current one. Waiting calls then fail. */
+  seekFasterServer?(): void;
   updateAllocations(updates: readonly AllocationUpdate[], signal: AbortSignal): Promise<Result<void>>;
   signIdentity(request: IdentityRequest, signal: AbortSignal): Promise<Result<string>>;
   /** Asks about the ephemeral disks of ended allocations. Reading the answer may throw a `FailureError`. */
@@ -32,6 +34,9 @@ export interface ServerLink {
    */
   watchAllocations(credentials: NodeCredentials, onBatch: (batch: AllocationBatch) => void): Disposable;
 }
+
+/** The part of the link that keeps a node registered. */
+export type PresenceLink = Pick<ServerLink, "register" | "heartbeat" | "seekFasterServer">;
 
 export interface NodeCredentials {
   readonly nodeId: string;

@@ -85,7 +85,7 @@ function followerAt(address: string, timers: ManualTime, isCutOff: () => boolean
 }
 
 /** Cuts two of five servers off. The node uses one of them under a name. Returns its longest time without a lease. */
-async function longestSilenceMs(seed: number): Promise<number> {
+async function longestSilenceMs(seed: number, limitMs?: number): Promise<number> {
   const [clock, node, abort] = [new ManualTime(), sampleNode(1), new AbortController()];
   const ports = { clock, timers: clock, random: new Prng(seed), logger: new MemoryLogger() };
   const [cutOff, reached] = [[] as string[], [] as number[]];
@@ -98,7 +98,7 @@ async function longestSilenceMs(seed: number): Promise<number> {
     node: () => node,
     signal: abort.signal,
     onReached: () => reached.push(clock.monotonicMs()),
-    silenceLimitMs: () => undefined,
+    silenceLimitMs: () => limitMs,
     onRegistered() {},
   }).start();
   await clock.pass(12_000);
@@ -112,3 +112,10 @@ async function longestSilenceMs(seed: number): Promise<number> {
 test("followers that accept connections but cannot reach the leader do not get a node marked as down", async () => {
   for (let seed = 1; seed <= 40; seed++) expect(await longestSilenceMs(seed)).toBeLessThan(TTL_MS + GRACE_MS);
 });
+
+test.each([5000, 10_000, 15_000])(
+  "silent followers do not let a stop_on_client_after of %i ms expire",
+  async (limitMs) => {
+    for (let seed = 1; seed <= 10; seed++) expect(await longestSilenceMs(seed, limitMs)).toBeLessThan(limitMs);
+  },
+);

@@ -7,6 +7,7 @@ export type {
   Heartbeat,
   Lease,
   NodeCredentials,
+  PresenceLink,
   ServerLink,
 } from "./contract.ts";
 export { RpcLink, type RpcLinkOptions } from "./rpc-link.ts";

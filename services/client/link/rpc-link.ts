@@ -86,6 +86,7 @@ export class RpcLink implements ServerLink {
   #listing: Watch | undefined;
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
+  #endSearch: (() => void) | undefined;
   #failures = 0;
   /** Whether the latest call was lost with its stream. The node may then have little time left to reach the leader. */
   #hasLostCall = false;
@@ -137,6 +138,13 @@ export class RpcLink implements ServerLink {
 
   async heartbeat({ status, ...credentials }: Heartbeat, signal: AbortSignal): Promise<Result<Lease>> {
     return leaseOf(await this.#call({ heartbeat: { credentials, status } }, signal));
+  }
+
+  seekFasterServer(): void {
+    if (!this.#connections || this.#servers.all.length < 2) return;
+    // Servers that failed during an election may work by now, and one that does not cannot reach the leader.
+    this.#suspects.clear();
+    this.#search(this.#connections, true);
   }
 
   async updateAllocations(updates: readonly AllocationUpdate[], signal: AbortSignal): Promise<Result<void>> {
@@ -210,12 +218,27 @@ export class RpcLink implements ServerLink {
   #current(): ServerStream | undefined {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
-    const { region, timers, tls, connect = (to: string) => new Connections(to, tls) } = this.#options;
-    const chosen = connect(address);
-    const others = this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other));
-    const search = { chosen, others, connect, region, timers, signal: this.#leaving.signal };
-    findFasterServer({ ...search, needsLeader: this.#hasLostCall, found: (faster) => this.#move(chosen, faster) });
+    const chosen = this.#connect(address);
+    this.#search(chosen, this.#hasLostCall);
     return this.#open(chosen);
+  }
+
+  #connect(address: string): ServerConnections {
+    return this.#options.connect?.(address) ?? new Connections(address, this.#options.tls);
+  }
+
+  #search(chosen: ServerConnections, needsLeader: boolean): void {
+    this.#endSearch?.();
+    this.#endSearch = findFasterServer({
+      chosen,
+      others: this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other)),
+      connect: (address) => this.#connect(address),
+      region: this.#options.region,
+      timers: this.#options.timers,
+      signal: this.#leaving.signal,
+      needsLeader,
+      found: (faster) => this.#move(chosen, faster),
+    });
   }
 
   #move(from: ServerConnections, to: ServerConnections): void {

@@ -8,7 +8,7 @@ import {
   type Timers,
 } from "#core/base";
 import type { Node } from "#core/model";
-import type { Lease, NodeCredentials, ServerLink } from "#client/link";
+import type { Lease, NodeCredentials, PresenceLink } from "#client/link";
 
 const REGISTER_RETRY_MS = 15_000;
 const FIRST_RETRY_MS = 250;
@@ -16,9 +16,11 @@ const TTL_MIN_MS = 100;
 /** The time after the end of a lease in which the node may still be saved. It is twice the default `heartbeat_grace`. */
 const GRACE_MS = 20_000;
 const GRACE_RETRY_MS = 1000;
+/** A search for another server needs this long to connect and to ask. */
+const PATIENCE_MIN_MS = 1000;
 
 export interface PresenceOptions {
-  readonly link: Pick<ServerLink, "register" | "heartbeat">;
+  readonly link: PresenceLink;
   readonly credentials: NodeCredentials;
   readonly node: () => Node;
   readonly clock: Clock;
@@ -42,6 +44,7 @@ export interface PresenceOptions {
 export class Presence {
   readonly #options: PresenceOptions;
   #timer: TimerHandle | undefined;
+  #patience: TimerHandle | undefined;
   #isRegistered = false;
   #isReady = false;
   #failures = 0;
@@ -126,6 +129,7 @@ export class Presence {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#patience?.cancel();
   }
 
   #soon(delayMs: number): void {
@@ -139,13 +143,26 @@ export class Presence {
     this.#underway = true;
     if (this.#hasLapsed()) this.#startOver();
     const wasReady = this.#isReady;
+    this.#limitPatience();
     const lease = await (this.#isRegistered ? this.#heartbeat() : this.#register());
+    this.#patience?.cancel();
     this.#underway = false;
     if (this.#options.signal.aborted) return;
     if (!lease.ok) return this.#failed(lease.failure);
     this.#failures = 0;
     const isBehind = !this.#isRegistered || wasReady !== this.#isReady;
     this.#soon(isBehind ? 0 : this.#nextMs(lease.value));
+  }
+
+  /** A short `stop_on_client_after` would expire before the link gives up on a silent server by itself. */
+  #limitPatience(): void {
+    const { link, timers, silenceLimitMs } = this.#options;
+    const limitMs = silenceLimitMs();
+    if (limitMs === undefined) return;
+    this.#patience = timers.after(Math.max(PATIENCE_MIN_MS, Math.min(limitMs / 8, REGISTER_RETRY_MS)), () => {
+      link.seekFasterServer?.();
+      this.#limitPatience();
+    });
   }
 
   async #register(): Promise<Result<Lease>> {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Logger, ok, type Result, storageHint } from "#core/base";
-import type { AllocationBatch, Lease, ServerLink } from "#client/link";
+import type { AllocationBatch, Lease, PresenceLink } from "#client/link";
 import { readOrSetAside, writeChecked } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
@@ -67,9 +67,10 @@ export class RegionMemory {
    * Returns a link whose registrations are recorded on disk. Only the first registration can tell that the servers did
    * not know this node, and the agent may be killed before their list arrives.
    */
-  observing(link: Pick<ServerLink, "register" | "heartbeat">): Pick<ServerLink, "register" | "heartbeat"> {
+  observing(link: PresenceLink): PresenceLink {
     return {
       heartbeat: (heartbeat, signal) => link.heartbeat(heartbeat, signal),
+      seekFasterServer: () => link.seekFasterServer?.(),
       register: async (node, signal) => {
         this.#isRegistering = true;
         if (!this.#isAnswerMissing) this.#save();
