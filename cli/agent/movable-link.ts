@@ -22,10 +22,7 @@ export class MovableLink implements ServerLink {
 
   readonly register: ServerLink["register"] = (...call) => this.#link.register(...call);
   readonly heartbeat: ServerLink["heartbeat"] = (...call) => this.#link.heartbeat(...call);
-  seekFasterServer(): void {
-    this.current.seekFasterServer?.();
-  }
-
+  readonly seekFasterServer = (): void => this.#link.seekFasterServer?.();
   readonly updateAllocations: ServerLink["updateAllocations"] = (...call) => this.#link.updateAllocations(...call);
   readonly signIdentity: ServerLink["signIdentity"] = (...call) => this.#link.signIdentity(...call);
   readonly askForDisk: ServerLink["askForDisk"] = (...call) => this.#link.askForDisk(...call);

@@ -15,7 +15,7 @@ export function inProcessLink(
     async register(node) {
       nodeId = node.id;
       secretId = node.secretId.reveal("authenticate");
-      const lease = await nodes.register(node);
+      const lease = await nodes.register(node, { acceptsPending: true });
       if (lease.ok && !lease.value.known) registeredAnew();
       return lease;
     },

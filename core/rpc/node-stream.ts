@@ -95,6 +95,8 @@ const nodeUpFields = {
   sendsReceipts: bool(18),
   /** Replies to `wantsReceipt`. Such a message is no call, and gets no answer. */
   isReceipt: bool(19),
+  /** Accompanies `register` if the node understands a lease with `isPending`. Version 0.1.0 does not. */
+  acceptsPending: bool(20),
 };
 /** A message from a node to its server. In a call, exactly one of the nullable fields is set. */
 export interface NodeUp extends InferFields<typeof nodeUpFields> {}
@@ -114,6 +116,8 @@ const leaseFields = {
   known: bool(3, { nullable: true }),
   /** The RPC addresses of the servers, if the region has several. */
   servers: list(4, text),
+  /** The lease is valid, but the registration has not been stored yet. The node must repeat it. */
+  isPending: bool(5),
 };
 interface WireLease extends InferFields<typeof leaseFields> {}
 const WireLease: Struct<WireLease, DraftFields<typeof leaseFields>> = struct("RpcLease", leaseFields);

@@ -88,6 +88,7 @@ export class ManualLeader {
       after: (delayMs, run) => void clock.after(delayMs, run),
       afterInput: (run) => void clock.after(0, run),
       current: () => Promise.resolve(ok(undefined)),
+      isLeading: () => this.leader.isLeading,
     });
   }
 

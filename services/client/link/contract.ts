@@ -52,6 +52,8 @@ export interface Lease {
   readonly heartbeatTtlMs: number;
   /** Whether the region already knew this node. Present only after a registration. */
   readonly known?: boolean | undefined;
+  /** The lease is valid, but the registration has not been stored yet. The node must repeat it. */
+  readonly isPending?: boolean;
 }
 
 export interface AllocationBatch {

@@ -68,7 +68,7 @@ const HOLD_MS = 5_000;
 
 /** A follower that is cut off holds a new stream for some time and then ends it. Its older streams fall silent. */
 function followerAt(address: string, timers: ManualTime, isCutOff: () => boolean): ServerConnections {
-  const lease = { heartbeatTtlMs: TTL_MS, known: true, servers: ["a:1", "b:1", "c:1", "d:1", "e:1"] };
+  const lease = { heartbeatTtlMs: TTL_MS, known: true, isPending: false, servers: ["a:1", "b:1", "c:1", "d:1", "e:1"] };
   const unknown = { failure: toWireFailure(failure("bad_request", "unknown request")) };
   const open = (): ByteStream => {
     const stream = new PassThrough();

@@ -13,7 +13,7 @@ import { RpcLink } from "./rpc-link.ts";
 
 const TTL_MS = 10_000;
 const GRACE_MS = 10_000;
-const lease = { heartbeatTtlMs: TTL_MS, known: true, servers: ["a:1", "b:1", "c:1"] };
+const lease = { heartbeatTtlMs: TTL_MS, known: true, isPending: false, servers: ["a:1", "b:1", "c:1"] };
 
 /** A stream on which every call gets a lease, unless the address drops all packets. */
 function streamTo(isReachable: boolean): ByteStream {

@@ -129,7 +129,8 @@ export class RpcLink implements ServerLink {
   async register(node: Node, signal: AbortSignal): Promise<Result<Lease>> {
     const token = (await this.#options.introductionToken?.(node)) ?? ok("");
     if (!token.ok) return token;
-    const lease = leaseOf(await this.#call({ register: node, introductionToken: token.value }, signal));
+    const request = { register: node, introductionToken: token.value, acceptsPending: true };
+    const lease = leaseOf(await this.#call(request, signal));
     // A server that did not know the node has to send all its allocations again.
     if (lease.ok && lease.value.known === false) this.#isWatching = false;
     if (lease.ok && !this.#isWatching) void this.#startWatch();
@@ -336,6 +337,6 @@ export class RpcLink implements ServerLink {
 function leaseOf(answer: Result<NodeDown>): Result<Lease> {
   if (!answer.ok) return answer;
   if (!answer.value.lease) return err("corrupt", "the server's answer contains no lease");
-  const { heartbeatTtlMs, known } = answer.value.lease;
-  return ok({ heartbeatTtlMs, known: known ?? undefined });
+  const { heartbeatTtlMs, known, isPending } = answer.value.lease;
+  return ok({ heartbeatTtlMs, known: known ?? undefined, ...(isPending && { isPending }) });
 }

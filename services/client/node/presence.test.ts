@@ -192,3 +192,10 @@ test("a node tries every second while it is about to be marked as down, and less
   expect(await attemptsIn(15_000)).toBeGreaterThanOrEqual(15);
   expect(await attemptsIn(30_000)).toBeLessThanOrEqual(5);
 });
+
+test("a node repeats a registration until the servers have stored it", async () => {
+  answers = [ok({ heartbeatTtlMs: 60_000, isPending: true })];
+  presence.start();
+  await time.pass(14_000);
+  expect(calls.slice(2)).toEqual(["5 s: register one", "registered", expect.stringContaining("heartbeat")]);
+});

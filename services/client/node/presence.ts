@@ -13,6 +13,7 @@ import type { Lease, NodeCredentials, PresenceLink } from "#client/link";
 const REGISTER_RETRY_MS = 15_000;
 const FIRST_RETRY_MS = 250;
 const TTL_MIN_MS = 100;
+const PENDING_RETRY_MS = 5000;
 /** The time after the end of a lease in which the node may still be saved. It is twice the default `heartbeat_grace`. */
 const GRACE_MS = 20_000;
 const GRACE_RETRY_MS = 1000;
@@ -46,6 +47,8 @@ export class Presence {
   #timer: TimerHandle | undefined;
   #patience: TimerHandle | undefined;
   #isRegistered = false;
+  /** Whether the servers have yet to store the latest registration. Its repetitions serve as heartbeats. */
+  #isPending = false;
   #isReady = false;
   #failures = 0;
   /** Increases with every change of the node, so that a change during a registration is not lost. */
@@ -144,14 +147,15 @@ export class Presence {
     if (this.#hasLapsed()) this.#startOver();
     const wasReady = this.#isReady;
     this.#limitPatience();
-    const lease = await (this.#isRegistered ? this.#heartbeat() : this.#register());
+    const lease = await (this.#isRegistered && !this.#isPending ? this.#heartbeat() : this.#register());
     this.#patience?.cancel();
     this.#underway = false;
     if (this.#options.signal.aborted) return;
     if (!lease.ok) return this.#failed(lease.failure);
     this.#failures = 0;
     const isBehind = !this.#isRegistered || wasReady !== this.#isReady;
-    this.#soon(isBehind ? 0 : this.#nextMs(lease.value));
+    const longestMs = this.#isPending ? PENDING_RETRY_MS : Infinity;
+    this.#soon(isBehind ? 0 : Math.min(this.#nextMs(lease.value), longestMs));
   }
 
   /** A short `stop_on_client_after` would expire before the link gives up on a silent server by itself. */
@@ -172,6 +176,7 @@ export class Presence {
     const message = this.#ttlMs === undefined ? "the node is registered" : "the node is registered again";
     this.#note(lease.value);
     this.#isRegistered = wanted === this.#wanted;
+    this.#isPending = lease.value.isPending === true;
     if (this.#failures > 0) this.#options.logger.log("info", message);
     this.#options.onRegistered(lease.value);
     return lease;

@@ -36,6 +36,15 @@ export interface NodesPorts extends ReportsPorts, PushesPorts {
 export interface NodeLease {
   readonly heartbeatTtlMs: number;
   readonly known?: boolean;
+  /** The lease is valid, but the registration has not been stored yet. The node must repeat it. */
+  readonly isPending?: boolean;
+}
+
+interface RegisterOptions {
+  /** Called when the state is current. */
+  readonly checkIntroduction?: () => Result<void>;
+  /** Whether the node understands a lease with `isPending`. */
+  readonly acceptsPending?: boolean;
 }
 
 const reportFirst = err("conflict", "the node has missed a heartbeat, and must report its allocations again", {
@@ -56,8 +65,8 @@ export class Nodes {
     this.#waiting = new WaitingNodes(ports);
   }
 
-  /** Registers a node, or updates what is known about it. `checkIntroduction` is called when the state is current. */
-  async register(node: Node, checkIntroduction?: () => Result<void>): Promise<Result<NodeLease>> {
+  /** Registers a node, or updates what is known about it. */
+  async register(node: Node, { checkIntroduction, acceptsPending }: RegisterOptions = {}): Promise<Result<NodeLease>> {
     const admitted = admitNode(node);
     if (!admitted.ok) return admitted;
     const current = await this.#ports.current();
@@ -71,20 +80,33 @@ export class Nodes {
     }
     const introduced = checkIntroduction?.();
     if (introduced?.ok === false) return introduced;
+    const pendingLease = () => (acceptsPending ? this.#pendingLease(node) : undefined);
+    // The stored node is about to change, so a comparison with it would mean nothing.
+    const early = this.#waiting.hasAbandonedWrite(node.id) ? pendingLease() : undefined;
+    if (early) return early;
     const status = known?.status === "ready" ? "ready" : "initializing";
     const next: Node = { ...withPlacedCsiPlugins(store, node), computedClass: computedClassOf(node), status };
-    if (!known || isDifferent(known, next)) {
-      const sized = admitNodeSize(next);
-      if (!sized.ok) return sized;
-      const evaluations = known && hasChangedForScheduling(known, next) ? this.#ports.nodeEvaluations(node.id) : [];
-      const writing = proposeWith(this.#ports.propose, evaluations, (together) => ({
-        name: "nodeRegister",
-        payload: { node: next, evaluations: together },
-      }));
-      const written = await this.#waiting.during(node.id, writing);
-      if (!written.ok) return written;
-    }
-    return ok({ heartbeatTtlMs: this.#ports.heard(node.id), known: known !== undefined });
+    const lease = () => ok({ heartbeatTtlMs: this.#ports.heard(node.id), known: known !== undefined });
+    if (known && !isDifferent(known, next)) return lease();
+    const sized = admitNodeSize(next);
+    if (!sized.ok) return sized;
+    const evaluations = known && hasChangedForScheduling(known, next) ? this.#ports.nodeEvaluations(node.id) : [];
+    const writing = proposeWith(this.#ports.propose, evaluations, (together) => ({
+      name: "nodeRegister",
+      payload: { node: next, evaluations: together },
+    }));
+    const written = await this.#waiting.during(node.id, writing, () => pendingLease() !== undefined);
+    if (written.ok) return lease();
+    return (written.failure.code === "too_many" ? pendingLease() : undefined) ?? written;
+  }
+
+  /**
+   * Answers the registration of a ready node as a heartbeat. A node sends no heartbeats while it registers, so a log that
+   * stalls or refuses writes would otherwise make it stop its tasks that have `stop_on_client_after`.
+   */
+  #pendingLease(node: Node): Result<NodeLease> | undefined {
+    const heartbeatTtlMs = this.renew(node.id, secretOf(node));
+    return heartbeatTtlMs === undefined ? undefined : ok({ heartbeatTtlMs, known: true, isPending: true });
   }
 
   /**

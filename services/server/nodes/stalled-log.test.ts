@@ -64,3 +64,29 @@ test("a node does not count as silent while the log refuses its registrations", 
   await server.clock.pass(15_000);
   expect(server.status).toBe("ready");
 });
+
+const PENDING = { value: { isPending: true } };
+
+test("a ready node gets its lease while the log stalls, and its last description is stored afterwards", async () => {
+  const server = await leaderWithNode("ready");
+  const register = (described: typeof node) => server.nodes.register(described, { acceptsPending: true });
+  const resume = server.stall();
+  const answer = register(changed);
+  await server.clock.pass(1000);
+  expect([await answer, await register(node)]).toMatchObject([PENDING, PENDING]);
+  resume();
+  await server.clock.pass(1000);
+  expect(await register(node)).not.toMatchObject(PENDING);
+  expect(server.store.nodes.get(node.id)?.attributes).toEqual(node.attributes);
+});
+
+test("only a node that is still ready gets a lease for a registration that the log refuses", async () => {
+  const server = await leaderWithNode("ready");
+  const register = () => {
+    server.isRefusing = true;
+    return server.nodes.register(changed, { acceptsPending: true }).finally(() => (server.isRefusing = false));
+  };
+  expect(await register()).toMatchObject(PENDING);
+  await server.clock.pass(31_000);
+  expect([server.status, (await register()).ok]).toEqual(["down", false]);
+});

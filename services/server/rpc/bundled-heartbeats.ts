@@ -28,5 +28,6 @@ function answer(message: Uint8Array, servers: readonly string[] | null, options:
   const { credentials } = heartbeat;
   const heartbeatTtlMs = options.nodes.renew(credentials.nodeId, secretOf(credentials));
   if (heartbeatTtlMs === undefined) return UNANSWERED;
-  return encodeShortLived(NodeDown, empty(NodeDown, { callId, lease: { heartbeatTtlMs, known: null, servers } }));
+  const lease = { heartbeatTtlMs, known: null, servers, isPending: false };
+  return encodeShortLived(NodeDown, empty(NodeDown, { callId, lease }));
 }

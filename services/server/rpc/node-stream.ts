@@ -158,8 +158,8 @@ export class NodeStream {
     const done = await this.#do(up);
     if (!done.ok) return { failure: toWireFailure(done.failure) };
     if (done.value === undefined) return {};
-    const { heartbeatTtlMs, known = null } = done.value;
-    return { lease: { heartbeatTtlMs, known, servers: this.#options.servers?.() ?? null } };
+    const { heartbeatTtlMs, known = null, isPending = false } = done.value;
+    return { lease: { heartbeatTtlMs, known, isPending, servers: this.#options.servers?.() ?? null } };
   }
 
   /** Claims the node with the first call that names it. The outcome holds for all later calls. */
@@ -175,8 +175,12 @@ export class NodeStream {
 
   #do(up: NodeUp): Promise<Result<NodeLease | undefined>> {
     const { nodes, identities } = this.#options;
-    const { register: node } = up;
-    if (node) return nodes.register(node, () => identities.admit(node, up.introductionToken));
+    const { register: node, introductionToken, acceptsPending } = up;
+    if (node)
+      return nodes.register(node, {
+        acceptsPending,
+        checkIntroduction: () => identities.admit(node, introductionToken),
+      });
     if (up.heartbeat) {
       const { credentials, status: nodeStatus } = up.heartbeat;
       return nodes.heartbeat(credentials.nodeId, secretOf(credentials), nodeStatus);
