@@ -37,6 +37,7 @@ interface StartedTask {
   readonly runId: string;
   readonly pid: number;
   readonly exited: Promise<Exit>;
+  readonly notices: readonly string[];
   /** Returns stdout, followed by stderr. */
   output(): string;
   printed(text: string): Promise<unknown>;
@@ -108,13 +109,17 @@ export class DriverHarness {
   /** Starts a task. The promise rejects with the driver's message if that fails. */
   async start(request: LaunchRequest, driver = this.exec): Promise<StartedTask> {
     let report: (exit: Exit) => void;
+    const notices: string[] = [];
     const exited = new Promise<Exit>((resolve) => (report = resolve));
-    const started = await driver.start(request, { exited: (exit) => report(exit), noticed: () => {} });
+    const started = await driver.start(request, {
+      exited: (exit) => report(exit),
+      noticed: (message) => notices.push(message),
+    });
     if (!started.ok) throw new Error(started.failure.message);
     const logs = ["stdout", "stderr"].map((stream) => join(request.logs.directory, `main.${stream}.0`));
     const output = (): string => logs.map((log) => (existsSync(log) ? readFileSync(log, "utf8") : "")).join("");
     const printed = (text: string): Promise<unknown> => until(`the task prints ${text}`, () => output().includes(text));
-    return { runId: request.runId, pid: started.pid, exited, output, printed };
+    return { runId: request.runId, pid: started.pid, exited, notices, output, printed };
   }
 
   /** Runs a script and waits until it exits. */

@@ -40,7 +40,7 @@ export function cgroupMembers(cgroup: string): number[] {
  * Lists the pids in a group. It drops 0, which stands for processes of other PID namespaces: kill(2) would take it to
  * mean the caller's own process group.
  */
-function membersOf(folder: string): number[] {
+export function membersOf(folder: string): number[] {
   const lines = (readControl(join(folder, "cgroup.procs")) ?? "").split("\n");
   return lines.map(Number).filter((pid) => pid > 0);
 }
@@ -91,11 +91,11 @@ function removeOrKill(folder: string): boolean {
   return false;
 }
 
-function writeControl(folder: string, file: string, value: string): boolean {
+export function writeControl(folder: string, file: string, value: string): boolean {
   return succeeds(() => writeFileSync(join(folder, file), value, { flag: "r+" }));
 }
 
-function succeeds(act: () => unknown): boolean {
+export function succeeds(act: () => unknown): boolean {
   try {
     act();
     return true;

@@ -4,3 +4,4 @@
  */
 export { cgroupMembers, cgroupUsage, createCgroup, hasOomKills, removeCgroup } from "./group.ts";
 export { canCreateCgroups, hierarchies, trackingCgroup } from "./hierarchies.ts";
+export { CgroupPause, resumeAbandoned } from "./pause.ts";

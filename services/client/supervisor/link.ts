@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
-import { type OutsideRun, PipeGuard } from "./pipe-guard.ts";
+import { Guards } from "./guards.ts";
 import {
   isPrivate,
   readNumber,
@@ -87,7 +87,7 @@ const PENDING_MAX = 20_000;
 export class SupervisorLink {
   readonly #options: SupervisorLinkOptions;
   readonly #places: SupervisorPlaces;
-  readonly #guard: PipeGuard;
+  readonly #guards: Guards;
   readonly #pending = new Map<number, Pending>();
   readonly #listeners = new Map<string, RunListener>();
   #socket: Socket | undefined;
@@ -103,12 +103,12 @@ export class SupervisorLink {
     this.#options = options;
     this.#places = supervisorPlaces(options.directory);
     const notify = (runId: string, message: string) => this.#listeners.get(runId)?.noticed?.(message);
-    this.#guard = new PipeGuard(this.#places.runs, options.logger, notify);
+    this.#guards = new Guards(this.#places.runs, options.logger, notify);
   }
 
-  /** Drivers enter the runs that they start without the supervisor, because these can lock its pipes too. */
-  get outsideRuns(): Map<string, OutsideRun> {
-    return this.#guard.outsideRuns;
+  /** Drivers enter the runs that they start without the supervisor, because these can lock pipes and files too. */
+  get outsideRuns(): Guards["outsideRuns"] {
+    return this.#guards.outsideRuns;
   }
 
   /** Whether there are any runs. This does not start a supervisor. */
@@ -132,8 +132,9 @@ export class SupervisorLink {
     // An allocation whose state was lost starts again with the id of a run that is being discarded.
     if (this.#discardingOthers) await this.#discardingOthers;
     this.#listeners.set(run.runId, listener);
+    this.#guards.files.add(run.runId, run.cgroup);
     const started = (await this.#ask({ op: "start", run })) as Result<RunStatus>;
-    if (!started.ok) this.#listeners.delete(run.runId);
+    if (!started.ok) this.#forget(run.runId);
     else if (started.value.exit) this.#exited(started.value);
     return started;
   }
@@ -213,7 +214,7 @@ export class SupervisorLink {
 
   /** Removes the files of a run whose end has been recorded elsewhere. */
   async release(runId: string): Promise<Result<void>> {
-    this.#listeners.delete(runId);
+    this.#forget(runId);
     return (await this.#ask({ op: "release", runId })) as Result<void>;
   }
 
@@ -227,7 +228,7 @@ export class SupervisorLink {
   /** Closes the connection. The supervisor and its runs continue. */
   close(): void {
     this.#isClosed = true;
-    this.#guard.close();
+    this.#guards.close();
     this.#socket?.destroy();
     for (const id of this.#pending.keys()) this.#settle(id, err("unavailable", "the agent is stopping"));
   }
@@ -239,6 +240,11 @@ export class SupervisorLink {
   end(): ProcessIdentity | undefined {
     this.close();
     return killSupervisor(this.#places);
+  }
+
+  #forget(runId: string): void {
+    this.#listeners.delete(runId);
+    this.#guards.files.delete(runId);
   }
 
   #ask(request: Request): Promise<Result<unknown>> {
@@ -312,7 +318,7 @@ export class SupervisorLink {
 
   async #connectNow(): Promise<Result<void>> {
     // A supervisor that waits for a locked pipe cannot even answer the greeting.
-    for (const { pid } of currentSupervisors(this.#places)) this.#guard.watch(pid);
+    for (const { pid } of currentSupervisors(this.#places)) this.#guards.watch(pid);
     const reached = (await this.#reach()) ?? (await this.#startAndReach());
     if (reached === undefined || this.#isClosed) {
       reached?.socket.destroy();
@@ -332,7 +338,7 @@ export class SupervisorLink {
         // One that is still starting has not recorded its identity yet.
         this.#spawned?.kill();
         spawned = this.#spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
-        this.#guard.watch(spawned.pid);
+        this.#guards.watch(spawned.pid);
       }
       await sleep(this.#options.timers, CONNECT_EVERY_MS);
       const reached = await this.#reach();

@@ -1,8 +1,8 @@
 /** Finds out from /proc who waits for the lock of a pipe, and who may hold it. Without /proc, nothing is found. */
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { cgroupMembers } from "#client/cgroup";
 import { hasGroup, identify, type ProcessIdentity, type ProcessSet, processStat } from "#client/process";
+import { numbersIn, pathOf, read, sleepIdOf } from "./proc.ts";
 
 /**
  * The kernel functions that take the lock of a pipe to read, open or close it. A thread that waits for a disk sleeps in
@@ -28,9 +28,8 @@ export function lockWaitOf(pid: number): LockWait | undefined {
   const threads = processStat(pid)?.hasEnded ? numbersIn(`/proc/${pid}/task`) : [pid];
   const thread = threads.find((candidate) => LOCKING.test(read(candidate, "wchan")));
   if (thread === undefined) return undefined;
-  const switches = /^voluntary_ctxt_switches:\s*(\d+)/m.exec(read(thread, "status"))?.[1];
   const descriptor = Number(read(thread, "syscall").split(" ")[1]);
-  return { id: `${thread}/${switches}`, path: pathOf(thread, descriptor) };
+  return { id: sleepIdOf(thread), path: pathOf(thread, descriptor) };
 }
 
 /** A thread that sleeps in splice(2) or sendfile(2). Its id serves to signal its process, even if the first thread has ended. */
@@ -78,25 +77,4 @@ export function* membersOf(sets: readonly ProcessSet[]): Generator<number> {
     else if (hasGroup(set.first, set.member)) groups.add(set.first.pid);
   }
   if (groups.size > 0) yield* numbersIn("/proc").filter((pid) => groups.has(processStat(pid)?.group));
-}
-
-function pathOf(thread: number, descriptor: number): string {
-  return attempt(() => readlinkSync(`/proc/${thread}/fd/${descriptor}`)) ?? "";
-}
-
-function numbersIn(folder: string): number[] {
-  return (attempt(() => readdirSync(folder)) ?? []).map(Number).filter(Boolean);
-}
-
-function read(thread: number, file: string): string {
-  return attempt(() => readFileSync(`/proc/${thread}/${file}`, "utf8")) ?? "";
-}
-
-/** Processes can disappear at any moment, and the system may forbid a look at them. */
-function attempt<T>(look: () => T): T | undefined {
-  try {
-    return look();
-  } catch {
-    return undefined;
-  }
 }

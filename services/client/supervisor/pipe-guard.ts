@@ -181,10 +181,7 @@ export class PipeGuard {
 
   #report(runId: string, action: string): void {
     this.#logger.log("warn", `${action}, because ${CAUSE}`, { run: runId, hint: ADVICE });
-    const message = `${action}, because ${CAUSE}; ${ADVICE}`;
-    const outside = this.outsideRuns.get(runId);
-    if (outside) outside.noticed(message);
-    else this.#notify(runId, message);
+    this.#notify(runId, `${action}, because ${CAUSE}; ${ADVICE}`);
   }
 }
 
