@@ -11,7 +11,7 @@ const LOOK_EVERY_MS = 250;
 const STEP_MS = 20;
 /** Shorter waits for a lock are normal. */
 const LOCK_PATIENCE_MS = 60;
-/** Other waits are usually caused by the disk, so tasks are disturbed later, and only for `OTHER_SEARCH_MS`. */
+/** Other waits are usually caused by the disk, so only the owner of the file is disturbed, later and briefly. */
 const OTHER_PATIENCE_MS = 400;
 const OTHER_SEARCH_MS = 300;
 /** The search for the holder of a lock starts afresh after this time. */
@@ -64,7 +64,8 @@ async function help(first: FileWait): Promise<void> {
   // Many short waits for a lock do as much harm as a long one.
   if (wait === undefined || (wait.id !== first.id && !(first.isLock && wait.isLock))) return;
   const startMs = performance.now();
-  const owner = wait.isLock ? allocationOf(wait) : undefined;
+  const owner = allocationOf(wait);
+  if (!wait.isLock && owner === undefined) return;
   const suspects = findSuspects(wait, owner);
   const costMs = performance.now() - startMs;
   await follow(wait, suspects, owner);
@@ -96,21 +97,26 @@ async function follow(wait: FileWait, found: readonly Suspect[], owner: string |
   const [startMs, limitMs] = [performance.now(), wait.isLock ? LOCK_SEARCH_MS : OTHER_SEARCH_MS];
   let suspects = found;
   for (let waitedMs = 0; waitedMs < limitMs; waitedMs = performance.now() - startMs) {
-    const due = suspects.filter((each) => !each.isRuledOut && (each.isOwner || waitedMs > GRACE_MS));
-    const working = due.filter((each) => (wait.isLock ? isWorking(each) : each.state === "runnable"));
+    const due = suspects.filter((each) => isDueForPause(each, wait, waitedMs));
     const wasPaused = new Set<string | undefined>(paused.keys());
-    const held = pauseOnly(working, wait);
+    const held = pauseOnly(due, wait);
     await sleep(STEP_MS);
     const isPaused = ({ runId = "", state }: Suspect) =>
       paused.has(runId) && (wasPaused.has(runId) || state === "queued");
     suspects = suspects.map((suspect) => updated(suspect, isPaused(suspect)));
     if (fileWaitOf(wait.thread)?.id !== wait.id) return wait.isLock ? blame(held) : undefined;
-    if (owner === undefined) continue;
+    if (!wait.isLock || owner === undefined) continue;
     // Huge writes make other programs wait for the disk, which must not excuse the writer.
     if (!wait.isInner) suspects = suspects.filter((suspect) => !isBystander(suspect, owner));
     if (provenHolders(suspects, waitedMs).filter(kill).length > 0) return;
   }
   if (wait.isLock) report({ kind: "stuck", path: pathsOfCall(wait.thread).find(Boolean) ?? "" });
+}
+
+function isDueForPause(suspect: Suspect, { isLock }: FileWait, waitedMs: number): boolean {
+  if (suspect.isRuledOut) return false;
+  if (isLock) return (suspect.isOwner || waitedMs > GRACE_MS) && isWorking(suspect);
+  return suspect.isOwner && waitedMs > GRACE_MS && suspect.state === "runnable";
 }
 
 function isBystander({ runId, isRuledOut, state, thread }: Suspect, owner: string): boolean {

@@ -6,8 +6,8 @@ import { type BusyThread, busyThread, effortMsOf } from "./file-waits.ts";
 
 /** The effort (see `effortMsOf`) that the calls of a task may need during one wait, apart from the longest call. */
 const QUEUED_WORK_MAX_MS = 500;
-/** A single call may cause a wait this long. A much longer one would make the node miss its heartbeat. */
-const SINGLE_CALL_MAX_MS = 5_000;
+/** No task is killed for a shorter wait. A much longer one would make the node miss its heartbeat. */
+const TOLERATED_WAIT_MS = 5_000;
 /** Only a call that handles tens of megabytes or more needs this much effort, however slow the disk is. */
 const HUGE_CALL_MS = 250;
 /** A sleeping call that has needed less effort than this may be an ordinary one that waits for the disk. */
@@ -56,6 +56,7 @@ function hasComputed(before: BusyThread, now: BusyThread): boolean {
 
 /** Returns the runs whose own work, and nothing else, explains why a lock has not been released for `waitedMs`. */
 export function provenHolders(suspects: readonly Suspect[], waitedMs: number): string[] {
+  if (waitedMs <= TOLERATED_WAIT_MS) return [];
   const active = suspects.filter(({ isRuledOut, state }) => !isRuledOut && state !== "queued");
   const hasOwner = active.some(({ isOwner }) => isOwner);
   // Another allocation can hold the lock only with the help of the owner, so it cannot excuse the owner.
@@ -66,7 +67,7 @@ export function provenHolders(suspects: readonly Suspect[], waitedMs: number): s
   return runs.filter((run) => {
     const isOfRun = ({ runId }: Suspect): boolean => runId === run;
     const hasHugeCall = holders.filter(isOfRun).some(({ workMs }) => workMs > HUGE_CALL_MS);
-    if (waitedMs > SINGLE_CALL_MAX_MS && hasHugeCall) return true;
+    if (hasHugeCall) return true;
     const [, ...others] = suspects.filter(isOfRun).sort((left, right) => right.workMs - left.workMs);
     return others.reduce((sum, { workMs }) => sum + workMs, 0) > QUEUED_WORK_MAX_MS;
   });

@@ -109,8 +109,8 @@ fork(lambda: socket.send_fds(s.accept()[0], [b"x"], [create("/local/out")]))`);
 test("a task that queues many long writes is killed, and a busy neighbour is not", async () => {
   const neighbour = await start(`fork(lambda: [write(create("/local/out"), 50) for _ in range(900)])`);
   const task = await start(`gate, opener = os.pipe()
-for _ in range(300): fork(lambda: (os.read(gate, 1), write(create("/local/out"), 200)))
-os.write(opener, bytes(300)); time.sleep(0.5)`);
+for _ in range(500): fork(lambda: (os.read(gate, 1), write(create("/local/out"), 250)))
+os.write(opener, bytes(500)); time.sleep(0.5)`);
   replace(task.file);
   await task.told("killed");
   await task.exited;
@@ -140,7 +140,7 @@ test("nobody is killed for a lock whose holder waits for a frozen disk", async (
     // The name makes the task count as the owner of the file.
     const file = `${disk}-inner/${task.runId}`;
     writeFileSync(file, "");
-    shell("fsfreeze -f $2; (sleep 3; fsfreeze -u $2) >/dev/null 2>&1 &");
+    shell("fsfreeze -f $2; (sleep 6.5; fsfreeze -u $2) >/dev/null 2>&1 &");
     const writer = spawn("dd", ["if=/dev/zero", `of=${file}`, "bs=4k", "count=1", "oflag=direct"]);
     const written = once(writer, "exit");
     await eventually("the writer waits", () => readFileSync(`/proc/${writer.pid}/stat`, "utf8").includes(") D"));
