@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
 import type { Job } from "#core/model";
 import { createMissingFolder, readOrSetAside } from "#client/state";
+import { decodeJob, encodeJob } from "./stored-job.ts";
 
 /** The format versions of the state files for allocations and jobs. In version 1, an allocation contained its job. */
 export const VERSIONS = { current: 2, oldest: 1 };
@@ -40,10 +41,10 @@ export class JobFiles {
   }
 
   /** Stores the job of an allocation. Returns its key, and whether it is on disk. */
-  keep(allocId: string, job: Job, encode: (job: Job) => unknown): { readonly key: string; readonly isStored: boolean } {
+  keep(allocId: string, job: Job): { readonly key: string; readonly isStored: boolean } {
     const known = this.#keys.get(job);
     if (known !== undefined && this.#stored.has(known)) return this.#use(known, allocId);
-    const body = encode(job);
+    const body = encodeJob(job);
     const key = known ?? createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 32);
     this.#keys.set(job, key);
     if (!this.#stored.has(key)) {
@@ -56,12 +57,12 @@ export class JobFiles {
   }
 
   /** Reads a job, or its copy if the file is damaged. All allocations get the same object. */
-  read(allocId: string, key: string, decode: (body: unknown) => unknown): Result<Job | undefined> {
+  read(allocId: string, key: string): Result<Job | undefined> {
     for (const path of this.#jobs.has(key) ? [] : this.#paths(key).toReversed()) {
       const read = readOrSetAside(path, VERSIONS, this.#logger);
       if (!read.ok) return read;
       if (read.value === undefined) continue;
-      const job = decode(read.value) as Job;
+      const job = decodeJob(read.value);
       this.#jobs.set(key, job);
       this.#keys.set(job, key);
       break;

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmdirSync, rmSync, sta
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ok } from "#core/base";
+import { ExactNumber, ok, orThrow } from "#core/base";
 import { AllocStore } from "#client/alloc";
 import { writeChecked } from "#client/state";
 import { allocationOf, jobOf, ManualTime, MemoryLogger, shellTask } from "#test/clients";
@@ -107,5 +107,17 @@ test.each(["allocs", "jobs"])("the folder %s is restored with its files if it wa
   const expected = ["adopted", "earlier", "later"].map((id) => ({ allocation: { id, job: { id } }, progress }));
   expect(new AllocStore(options).readAll()).toMatchObject(ok(expected));
   expect(options.logger.lines).toEqual([expect.stringContaining("was deleted")]);
+  rmSync(folder, { recursive: true });
+});
+
+test.each([
+  ["keys that look like stored bytes", { $bytes: "QUJD", other: "kept" }],
+  ["numbers that a double cannot hold", { args: [{ literal: "1" }, new ExactNumber("1234567890123456789")] }],
+])("a job with %s is read back unchanged", (_, config) => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const options = { stateDirectory: folder, timers: new ManualTime(), logger: new MemoryLogger() };
+  const job = { ...jobOf("job", "batch", [{ ...shellTask("main", "true"), config }]), payload: Uint8Array.of(1, 2) };
+  new AllocStore(options).writeAllocation(allocationOf("odd", job));
+  expect(orThrow(new AllocStore(options).readAll())[0]?.allocation.job).toStrictEqual(job);
   rmSync(folder, { recursive: true });
 });

@@ -14,6 +14,7 @@ import {
 } from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 import { ProgressSync } from "./progress-sync.ts";
+import { decodeJob } from "./stored-job.ts";
 
 const ALLOCATION_SUFFIX = ".alloc.json";
 const COPY_SUFFIX = ".copy.json";
@@ -78,8 +79,8 @@ export class AllocStore {
   writeAllocation(allocation: Allocation): void {
     this.#allocations.set(allocation.id, allocation);
     const { job, ...rest } = allocation;
-    const kept = job ? this.#jobs.keep(allocation.id, job, encode) : undefined;
-    const body = { jobKey: kept?.key, allocation: encode({ ...rest, job: null }) };
+    const kept = job ? this.#jobs.keep(allocation.id, job) : undefined;
+    const body = { jobKey: kept?.key, allocation: { ...rest, job: null } };
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX]) {
       const path = this.#path(allocation.id, suffix);
       // Defer the write until the job is on disk. The next agent could not use an allocation whose job is missing, but
@@ -215,11 +216,10 @@ export class AllocStore {
   /** Returns a stored allocation with its job, or undefined if the job is lost. */
   #withJob(allocId: string, body: unknown): Result<Allocation | undefined> {
     const { jobKey, allocation } = body as AllocationFile;
-    if (allocation === undefined) return ok(decode(body) as Allocation);
-    const decoded = decode(allocation) as Allocation;
-    if (jobKey === undefined) return ok(decoded);
-    const job = this.#jobs.read(allocId, jobKey, decode);
-    return job.ok ? ok(job.value && { ...decoded, job: job.value }) : job;
+    const stored = (allocation ?? body) as Allocation;
+    if (jobKey === undefined) return ok({ ...stored, job: stored.job && decodeJob(stored.job) });
+    const job = this.#jobs.read(allocId, jobKey);
+    return job.ok ? ok(job.value && { ...stored, job: job.value }) : job;
   }
 
   /** Reads the file of an allocation, or its backup copy if the file is damaged or missing. */
@@ -351,25 +351,4 @@ export function inspectAllocations(stateDirectory: string): Record<string, objec
     return [id, { Alloc: file?.allocation ?? file, Progress: read(id + PROGRESS_SUFFIX) }];
   });
   return Object.fromEntries(entries);
-}
-
-/**
- * Converts a value to one that JSON can represent. Bytes, such as a dispatch payload, become an object with a base64
- * string.
- */
-function encode(value: unknown): unknown {
-  if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };
-  return mapped(value, encode);
-}
-
-function decode(value: unknown): unknown {
-  const marked = typeof value === "object" && value !== null ? (value as { $bytes?: unknown }).$bytes : undefined;
-  if (typeof marked === "string") return new Uint8Array(Buffer.from(marked, "base64"));
-  return mapped(value, decode);
-}
-
-function mapped(value: unknown, each: (item: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(each);
-  if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, each(item)]));
 }
