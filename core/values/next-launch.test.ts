@@ -1,5 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { nextLaunchMs, parseCron } from "./mod.ts";
+import { ZoneClock } from "./time-zone.ts";
 
 function next(spec: string, zone: string, after: string): string | undefined {
   const parsed = parseCron(spec);
@@ -19,6 +20,13 @@ describe("the next launch of a cron expression", () => {
     expect(next("0 9 * * *", "Europe/Madrid", "2026-03-28T12:00:00Z")).toBe("2026-03-29T07:00:00.000Z");
     expect(next("30 2 * * *", "Europe/Madrid", "2026-03-28T12:00:00Z")).toBe("2026-03-30T00:30:00.000Z");
     expect(next("*/20 * * * *", "Europe/Madrid", "2026-03-29T00:40:00Z")).toBe("2026-03-29T01:00:00.000Z");
+  });
+
+  it("is not searched for until 2099 if a clock change skips its time every year", () => {
+    using readings = vi.spyOn(ZoneClock.prototype, "momentsOf");
+    expect(next("* * 2 * 3 0#2 *", "America/New_York", "2026-01-01T00:00:00Z")).toBeUndefined();
+    expect(readings.mock.calls.length).toBeLessThan(50);
+    expect(next("30 2 8 3 *", "America/New_York", "2026-01-01T00:00:00Z")).toBe("2027-03-08T07:30:00.000Z");
   });
 
   it("happens twice if a clock change repeats its time", () => {

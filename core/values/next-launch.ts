@@ -3,6 +3,11 @@ import { ZoneClock } from "./time-zone.ts";
 
 /** The maximum number of cached clocks. There are about 600 time zones, so only variant spellings can exceed it. */
 const CLOCKS_MAX = 1000;
+/**
+ * An expression counts as never matching once clock changes have skipped all its times in this many years in a row.
+ * Searching on until 2099 would block a server, because reading a clock is slow.
+ */
+const SKIPPED_YEARS_MAX = 5;
 
 /** The clocks of the time zones in use. They are cached, because creating one takes much longer than reading it. */
 const clocks = new Map<string, ZoneClock>();
@@ -62,13 +67,16 @@ function nextOf(expression: CronExpression, clock: ZoneClock, afterMs: number): 
 
 /** Finds the first match after the local time `shown` that exists in this time zone and is later than `afterMs`. */
 function nextMatch(expression: CronExpression, clock: ZoneClock, shown: CronTime, afterMs: number): number | undefined {
+  const skippedYears = new Set<number>();
   for (let time = nextCron(expression, shown); time !== undefined; time = nextCron(expression, time)) {
     const moments = clock.momentsOf(time);
     const ms = moments.find((moment) => moment > afterMs);
     if (ms !== undefined) return ms;
+    if (moments.length > 0) continue;
+    if (skippedYears.add(time.year).size > SKIPPED_YEARS_MAX) return undefined;
     // This local time does not exist. Clock changes skip whole quarter hours, so jump to the end of this quarter hour
     // instead of trying the rest of it second by second.
-    if (moments.length === 0) time = { ...time, minute: time.minute - (time.minute % 15) + 14, second: 59 };
+    time = { ...time, minute: time.minute - (time.minute % 15) + 14, second: 59 };
   }
   return undefined;
 }
