@@ -85,11 +85,14 @@ function followerAt(address: string, timers: ManualTime, isCutOff: () => boolean
 }
 
 /** Cuts two of five servers off. The node uses one of them under a name. Returns its longest time without a lease. */
-async function longestSilenceMs(seed: number, limitMs?: number): Promise<number> {
+async function longestSilenceMs(seed: number, limitMs?: number, connectMs = 0): Promise<number> {
   const [clock, node, abort] = [new ManualTime(), sampleNode(1), new AbortController()];
   const ports = { clock, timers: clock, random: new Prng(seed), logger: new MemoryLogger() };
   const [cutOff, reached] = [[] as string[], [] as number[]];
-  const connect = (address: string) => followerAt(address, clock, () => cutOff.includes(address));
+  const connect = (address: string) => ({
+    ...followerAt(address, clock, () => cutOff.includes(address)),
+    ...(connectMs > 0 && { connected: () => sleep(clock, connectMs).then(() => true) }),
+  });
   const link = new RpcLink({ ...ports, servers: ["name:1"], region: "global", requests: () => undefined, connect });
   new Presence({
     ...ports,
@@ -119,3 +122,7 @@ test.each([5000, 10_000, 15_000])(
     for (let seed = 1; seed <= 10; seed++) expect(await longestSilenceMs(seed, limitMs)).toBeLessThan(limitMs);
   },
 );
+
+test("a server that is slow to connect is found before a short stop_on_client_after expires", async () => {
+  expect(await longestSilenceMs(1, 8000, 1500)).toBeLessThan(8000);
+});

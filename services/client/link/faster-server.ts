@@ -26,12 +26,11 @@ interface Search {
 
 /**
  * Tries other servers while the chosen one has not answered. A node that has just waited for one silent server
- * has only seconds left until it counts as down, so it cannot wait for a second one. Returns a function that ends
- * the search.
+ * has only seconds left until it counts as down, so it cannot wait for a second one.
  */
-export function findFasterServer(search: Search): () => void {
+export function findFasterServer(search: Search): void {
   const { chosen, others, connect, timers, found } = search;
-  if (!chosen.connected) return () => {};
+  if (!chosen.connected) return;
   const rivals = new Set<ServerConnections>();
   const ended = new AbortController();
   const signal = AbortSignal.any([search.signal, ended.signal]);
@@ -53,7 +52,6 @@ export function findFasterServer(search: Search): () => void {
     for (const address of others.slice(0, RIVALS_MAX)) void attempt(connect(address));
   });
   void works(chosen).then(end);
-  return end;
 }
 
 /** Sends an empty request. Only the leader reads the requests of nodes, so its refusal proves that it can be reached. */

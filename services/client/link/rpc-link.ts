@@ -86,7 +86,6 @@ export class RpcLink implements ServerLink {
   #listing: Watch | undefined;
   #isWatching = false;
   #reconnect: TimerHandle | undefined;
-  #endSearch: (() => void) | undefined;
   #failures = 0;
   /** Whether the latest call was lost with its stream. The node may then have little time left to reach the leader. */
   #hasLostCall = false;
@@ -228,9 +227,9 @@ export class RpcLink implements ServerLink {
     return this.#options.connect?.(address) ?? new Connections(address, this.#options.tls);
   }
 
+  /** Earlier searches continue, because a distant server may be slow to connect. They all end with the chosen connection. */
   #search(chosen: ServerConnections, needsLeader: boolean): void {
-    this.#endSearch?.();
-    this.#endSearch = findFasterServer({
+    findFasterServer({
       chosen,
       others: this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other)),
       connect: (address) => this.#connect(address),
