@@ -194,8 +194,13 @@ test("a node tries every second while it is about to be marked as down, and less
 });
 
 test("a node repeats a registration until the servers have stored it", async () => {
-  answers = [ok({ heartbeatTtlMs: 60_000, isPending: true })];
+  answers = Array.from({ length: 2 }, () => ok({ heartbeatTtlMs: 60_000, isPending: true }));
   presence.start();
-  await time.pass(14_000);
-  expect(calls.slice(2)).toEqual(["5 s: register one", "registered", expect.stringContaining("heartbeat")]);
+  await time.pass(19_000);
+  expect(calls.slice(2)).toEqual([
+    "5 s: register one",
+    "10 s: register one",
+    "registered",
+    expect.stringContaining("heartbeat"),
+  ]);
 });

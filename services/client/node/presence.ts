@@ -175,9 +175,16 @@ export class Presence {
     if (!lease.ok || this.#options.signal.aborted) return lease;
     const message = this.#ttlMs === undefined ? "the node is registered" : "the node is registered again";
     this.#note(lease.value);
+    const isRepetition = this.#isRegistered;
     this.#isRegistered = wanted === this.#wanted;
     this.#isPending = lease.value.isPending === true;
     if (this.#failures > 0) this.#options.logger.log("info", message);
+    if (this.#isPending && isRepetition) return lease;
+    if (this.#isPending)
+      this.#options.logger.log(
+        "info",
+        "the servers have not stored the node's description yet, so it will be sent again",
+      );
     this.#options.onRegistered(lease.value);
     return lease;
   }
