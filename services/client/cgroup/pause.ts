@@ -60,6 +60,11 @@ export class CgroupPause {
     }).on("error", () => {});
   }
 
+  /** Whether the shell has ended the pause at its time limit. */
+  get hasExpired(): boolean {
+    return this.#shell.exitCode !== null;
+  }
+
   /** In version 1, the processes that are already frozen die only when the pause ends. */
   killMembers(): void {
     for (const pid of this.#folders.flatMap(membersOf)) succeeds(() => process.kill(pid, "SIGKILL"));

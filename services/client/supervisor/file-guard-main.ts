@@ -98,6 +98,7 @@ async function follow(wait: FileWait, found: readonly Suspect[], owner: string |
   let suspects = found;
   for (let waitedMs = 0; waitedMs < limitMs; waitedMs = performance.now() - startMs) {
     const due = suspects.filter((each) => isDueForPause(each, wait, waitedMs));
+    forgetExpiredPauses();
     const wasPaused = new Set<string | undefined>(paused.keys());
     const held = pauseOnly(due, wait);
     await sleep(STEP_MS);
@@ -135,6 +136,11 @@ function pauseOnly(suspects: readonly Suspect[], wait: FileWait): Map<string, Su
     if (!paused.get(runId)?.reasons.add(wait)) wanted.delete(runId);
   }
   return wanted;
+}
+
+/** Overlapping waits can outlast a pause. Its task runs again then, and its work must not count against it. */
+function forgetExpiredPauses(): void {
+  for (const [runId, { pause }] of paused) if (pause.hasExpired) paused.delete(runId);
 }
 
 function release(runId: string, reason: unknown): void {
