@@ -4,6 +4,7 @@ import { encodeJsonDraft, jsonReader, parseJson } from "#core/wire";
 import { answerText } from "#cli/render";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findJob } from "./find.ts";
+import { jobCommand } from "./why-hint.ts";
 
 export const command: Command = {
   path: ["job", "inspect"],
@@ -51,9 +52,9 @@ async function readSource(context: Context, options: Options): Promise<Result<Jo
   const version = flags.int("version") ?? newest?.value.version ?? 0;
   const source = await api.read("job.submission", JobSubmission, { ...options, query: { ...options.query, version } });
   if (source.ok || source.failure.code !== "not_found") return source;
-  const history = `\`${context.program} job history ${options.params.id}\``;
+  const history = jobCommand("history", { ...options.params, ...options.query });
   return err("not_found", source.failure.message, {
-    hint: `no file is kept for version ${version}, for example because scaling created it; leave out -hcl, or choose a -version from ${history}`,
+    hint: `no file is kept for version ${version} (scaling and some API clients store none); leave out -hcl, or choose a -version from \`${history}\``,
   });
 }
 
