@@ -14,8 +14,8 @@ const clocks = new Map<string, ZoneClock>();
 
 /**
  * Finds the first time after `afterMs` at which the clocks of a time zone, given by its IANA name, match one of the
- * expressions. Both times are milliseconds since 1970. The result is undefined if nothing matches up to 2099, or if the
- * platform does not know the time zone.
+ * expressions. Both times are milliseconds since 1970. The result is undefined if nothing matches up to 2099 (but see
+ * `SKIPPED_YEARS_MAX`), or if the platform does not know the time zone.
  *
  * A time that a clock change skips does not exist, so nothing is launched for it. A time that a clock change repeats
  * exists twice, and so does its launch.
@@ -73,7 +73,7 @@ function nextMatch(expression: CronExpression, clock: ZoneClock, shown: CronTime
     const ms = moments.find((moment) => moment > afterMs);
     if (ms !== undefined) return ms;
     if (moments.length > 0) continue;
-    if (skippedYears.add(time.year).size > SKIPPED_YEARS_MAX) return undefined;
+    if (skippedYears.add(time.year).size >= SKIPPED_YEARS_MAX) return undefined;
     // This local time does not exist. Clock changes skip whole quarter hours, so jump to the end of this quarter hour
     // instead of trying the rest of it second by second.
     time = { ...time, minute: time.minute - (time.minute % 15) + 14, second: 59 };

@@ -43,7 +43,7 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
   const [first] = waits;
   if (first === undefined || waits.length === 1) return waits;
   const count = `${checked.length < running.length ? "At least " : ""}${waits.length} of ${running.length}`;
-  return [{ ...first, message: `${count} allocations have a task that has exited. ${first.message}` }];
+  return [{ ...first, message: `${count} allocations have a task that is waiting to restart. ${first.message}` }];
 }
 
 function restartWaitAt(store: Store, slot: number): JobWait | undefined {

@@ -335,7 +335,7 @@ test("a task that waits for its restart is explained with its exit code", () => 
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
   ]);
   expect(askAfter("running", [...events, { type: "Alloc Unhealthy" }])[0]).toBe("The job has a task that has exited.");
-  expect(askAfter("running", events, {}, 2)[1]).toContain("2 of 2 allocations have a task that has exited.");
+  expect(askAfter("running", events, {}, 2)[1]).toContain("2 of 2 allocations have a task that is waiting to restart.");
   expect(askAfter("running", [...events, { type: "Started" }])).toEqual(["The only allocation runs."]);
 });
 
