@@ -15,7 +15,13 @@ export interface Program {
   readonly instructions: readonly Instruction[];
   /** The number of steps that a `save` counts as. It copies the positions of all groups. */
   readonly saveCost: number;
-  /** A limit on the steps for each character of text, and on the steps that compiling has taken. */
+}
+
+/** A pattern whose program is known to fit the limit, but has not been built. */
+export interface ProgramPlan {
+  readonly root: RegexNode;
+  readonly saveCost: number;
+  /** A limit on the steps for each character of text, and on the steps for building the program. */
   readonly size: number;
 }
 
@@ -25,18 +31,79 @@ const GROUPS_PER_STEP = 64;
 const INSTRUCTIONS_MAX = 50_000;
 
 /**
+ * Calculates the size of a program without unrolling repetitions, so the time is proportional to the length of the
+ * pattern. The state machine checks patterns too, so a change to the limit or to the size changes what a log means.
+ */
+export function planProgram(inner: RegexNode, groupCount: number): ProgramPlan {
+  const saveCost = LIGHT_STEP + Math.floor(groupCount / GROUPS_PER_STEP);
+  const root: RegexNode = { kind: "group", index: 0, inner };
+  // The final `match` adds one instruction and one step.
+  if (unrolledSum(root, ownInstructions) + 1 > INSTRUCTIONS_MAX) throw new RegexFault("expression too large");
+  const steps = unrolledSum(root, (node) => ownSteps(node, saveCost)) + 1;
+  return { root, saveCost, size: Math.max(steps, Math.ceil(unrolledSum(inner, () => LIGHT_STEP))) };
+}
+
+/** Adds up the weights of all nodes, counting each as often as the repetitions around it would copy it. */
+function unrolledSum(node: RegexNode, weigh: (node: RegexNode) => number): number {
+  if ("items" in node) return node.items.reduce((sum, item) => sum + unrolledSum(item, weigh), weigh(node));
+  if (!("inner" in node)) return weigh(node);
+  const copies = node.kind === "group" ? 1 : node.max === Infinity ? node.min + 1 : node.max;
+  return weigh(node) + copies * unrolledSum(node.inner, weigh);
+}
+
+/** Returns the number of instructions that the compiler emits for a node, without those of its children. */
+function ownInstructions(node: RegexNode): number {
+  switch (node.kind) {
+    case "empty":
+    case "sequence":
+      return 0;
+    case "set":
+    case "assert":
+      return 1;
+    case "group":
+      return 2;
+    case "either":
+      return 2 * (node.items.length - 1);
+    case "repeat":
+      return node.max === Infinity ? 2 : node.max - node.min;
+  }
+}
+
+function ownSteps(node: RegexNode, saveCost: number): number {
+  if (node.kind === "set") return node.cost;
+  return ownInstructions(node) * (node.kind === "group" ? Math.ceil(saveCost) : 1);
+}
+
+/** Removes the nodes that add no instructions, so that the limit on instructions also limits the compiler's work. */
+function pruned(node: RegexNode): RegexNode {
+  switch (node.kind) {
+    case "sequence": {
+      const items = node.items.map(pruned).filter((item) => item.kind !== "empty");
+      return items.length > 1 ? { ...node, items } : (items[0] ?? { kind: "empty" });
+    }
+    case "either":
+      return { ...node, items: node.items.map(pruned) };
+    case "group":
+      return { ...node, inner: pruned(node.inner) };
+    case "repeat": {
+      const inner = pruned(node.inner);
+      if (node.max === 0 || inner.kind === "empty") return { kind: "empty" };
+      return node.min === 1 && node.max === 1 ? inner : { ...node, inner };
+    }
+    default:
+      return node;
+  }
+}
+
+/**
  * Compiles a pattern to a program that follows all possible paths at once, as Ken Thompson described
  * (https://swtch.com/~rsc/regexp/regexp2.html).
  */
-export function compileProgram(root: RegexNode, groupCount: number): Program {
+export function compileProgram({ root, saveCost }: ProgramPlan): Program {
   const compiler = new Compiler();
-  compiler.emit({ kind: "save", slot: 0, next: 1 });
-  compiler.node(root);
-  compiler.emit({ kind: "save", slot: 1, next: compiler.program.length + 1 });
+  compiler.node(pruned(root));
   compiler.emit({ kind: "match" });
-  const saveCost = LIGHT_STEP + Math.floor(groupCount / GROUPS_PER_STEP);
-  const steps = compiler.program.reduce((sum, one) => sum + Math.ceil(costOf(one, saveCost)), 0);
-  return { instructions: compiler.program, saveCost, size: Math.max(steps, Math.ceil(compiler.visits * LIGHT_STEP)) };
+  return { instructions: compiler.program, saveCost };
 }
 
 export function costOf(instruction: Instruction, saveCost: number): number {
@@ -46,11 +113,8 @@ export function costOf(instruction: Instruction, saveCost: number): number {
 
 class Compiler {
   readonly program: Instruction[] = [];
-  /** Counts the compiled nodes, because those that match nothing take time without adding instructions. */
-  visits = 0;
 
   emit(instruction: Instruction): number {
-    if (this.program.length >= INSTRUCTIONS_MAX) throw new RegexFault("expression too large");
     return this.program.push(instruction) - 1;
   }
 
@@ -60,7 +124,6 @@ class Compiler {
 
   /** Appends the instructions for a node. They fall through to whatever is appended next. */
   node(node: RegexNode): void {
-    this.visits++;
     switch (node.kind) {
       case "empty":
         return;

@@ -404,12 +404,16 @@ const posixClasses: ReadonlyMap<string, CharacterTest> = new Map(
   }),
 );
 
+/** Building a class is slow. Only valid properties are kept, and Unicode has a few hundred of them. */
+const unicodePatterns = new Map<string, RegExp>();
+
 /** Returns the test for a general category or a script. JavaScript's regular expressions supply the Unicode tables. */
 function unicodeClass(name: string): CharacterTest {
   if (name === "Any") return () => true;
   const property = /^[A-Z][a-z]?$/.test(name) ? `gc=${name}` : `sc=${name}`;
   try {
-    const pattern = new RegExp(`^\\p{${property}}$`, "u");
+    const pattern = unicodePatterns.get(property) ?? new RegExp(`^\\p{${property}}$`, "u");
+    unicodePatterns.set(property, pattern);
     return (code) => pattern.test(String.fromCodePoint(code));
   } catch {
     throw new RegexFault(`invalid character class range: \`\\p{${name}}\``);

@@ -96,3 +96,19 @@ test.each([
 test("the size of a pattern includes the work of compiling parts that match nothing", () => {
   expect(orThrow(compileRegex(`(?:${"a{0}".repeat(400)}){1000}`)).size).toBeGreaterThan(100_000);
 });
+
+test("nested repetitions of nothing are not unrolled", () => {
+  const nested = (depth: number): string =>
+    `${"(?:".repeat(depth)}(?:${"(?:)".repeat(100)}){1000}${")+".repeat(depth)}`;
+  const before = process.cpuUsage();
+  expect(regex(nested(11)).test("a")).toBe(true);
+  expect(process.cpuUsage(before).user).toBeLessThan(500_000);
+  for (const depth of [15, 190])
+    expect(compileRegex(nested(depth))).toMatchObject({ failure: { message: expect.stringContaining("too large") } });
+});
+
+test("a long search reports its work before it ends, so that the caller can stop it", () => {
+  const reports: number[] = [];
+  regex("(?:.*){1000}b").findAll("a".repeat(300), 1, (work) => reports.push(work));
+  expect(Math.max(...reports)).toBeLessThan(100_000);
+});

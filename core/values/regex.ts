@@ -1,5 +1,12 @@
 import { err, ok, type Result } from "#core/base";
-import { compileProgram, costOf, type Instruction, type Program } from "./regex-program.ts";
+import {
+  compileProgram,
+  costOf,
+  type Instruction,
+  planProgram,
+  type Program,
+  type ProgramPlan,
+} from "./regex-program.ts";
 import { type Assertion, isWordCharacter, parseRegex, RegexFault } from "./regex-syntax.ts";
 
 /**
@@ -21,13 +28,18 @@ type Piece = string | number;
 const PATTERN_MAX = 10_000;
 /** Allocating room for this many positions of a program counts as one step. */
 const PLACES_PER_STEP = 32;
+/** A search reports its work after this many steps, so that its caller can stop it. */
+const STEPS_PER_REPORT = 50_000;
 
-/** Compiles a pattern in RE2's syntax. The failure says what is wrong with the pattern. */
+/**
+ * Compiles a pattern in RE2's syntax. The failure says what is wrong with the pattern. The time is proportional to the
+ * length of the pattern, because only the first search builds the program. Callers pay for `size` before they search.
+ */
 export function compileRegex(pattern: string): Result<Regex> {
   if (pattern.length > PATTERN_MAX) return err("invalid", `a pattern has at most ${PATTERN_MAX} characters`);
   try {
     const { root, groupNames } = parseRegex(pattern);
-    return ok(new Regex(pattern, compileProgram(root, groupNames.length), groupNames));
+    return ok(new Regex(pattern, planProgram(root, groupNames.length), groupNames));
   } catch (error) {
     if (error instanceof RegexFault) return err("invalid", `error parsing regexp: ${error.message}`);
     throw error;
@@ -46,17 +58,23 @@ export function escapeRegex(text: string): string {
 export class Regex {
   readonly pattern: string;
   readonly groupNames: readonly (string | undefined)[];
-  readonly #program: Program;
+  readonly #plan: ProgramPlan;
+  #built: Program | undefined;
 
-  constructor(pattern: string, program: Program, groupNames: readonly (string | undefined)[]) {
+  constructor(pattern: string, plan: ProgramPlan, groupNames: readonly (string | undefined)[]) {
     this.pattern = pattern;
     this.groupNames = groupNames;
-    this.#program = program;
+    this.#plan = plan;
+  }
+
+  get #program(): Program {
+    this.#built ??= compileProgram(this.#plan);
+    return this.#built;
   }
 
   /** Returns a limit on the work for each character of text. */
   get size(): number {
-    return this.#program.size;
+    return this.#plan.size;
   }
 
   /** Whether the pattern matches anywhere in the text. */
@@ -73,14 +91,14 @@ export class Regex {
    * Finds all matches from left to right, without overlaps. An empty match directly after another match does not count.
    *
    * Each search takes linear time, but the input may have as many matches as characters. Callers can limit the total
-   * time with `onWork`, which receives the number of steps of each search and may throw.
+   * time with `onWork`, which receives the new steps during and after each search, and may throw.
    */
   findAll(text: string, limit: number = Infinity, onWork?: (work: number) => void): RegexMatch[] {
     const found: RegexMatch[] = [];
     const machine = new Machine(this.#program, text);
     let previousEnd = -1;
     for (let from = 0; from <= text.length && found.length < limit; ) {
-      const match = machine.run(from);
+      const match = machine.run(from, onWork);
       onWork?.(machine.takeWork());
       if (match === undefined) break;
       const [start, end] = match as [number, number];
@@ -200,13 +218,14 @@ class Machine {
     return work;
   }
 
-  run(from: number): RegexMatch | undefined {
+  run(from: number, onWork?: (work: number) => void): RegexMatch | undefined {
     let best: number[] | undefined;
     this.#current.clear();
     for (let at = from; ; ) {
       if (best === undefined) this.follow(this.#current, 0, at, []);
       if (this.#current.size === 0 && best !== undefined) return best;
       this.#work += 1;
+      if (this.#work >= STEPS_PER_REPORT) onWork?.(this.takeWork());
       const code = at < this.#text.length ? (this.#text.codePointAt(at) as number) : -1;
       const width = code > 0xffff ? 2 : 1;
       best = this.step(at, code, width) ?? best;

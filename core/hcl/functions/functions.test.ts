@@ -106,3 +106,8 @@ test("regex_replace refuses a huge result before it builds it", () => {
   const call = `regex_replace("${"a".repeat(50_000)}", "a+", "${"$0".repeat(20_000)}")`;
   expect(() => computed(call)).toThrow("more text than allowed");
 });
+
+test("regex_replace pays for its pattern even if the text is empty", () => {
+  const call = `regex_replace("", "(?:${"a{0}".repeat(2000)}){1000}", "")`;
+  expect(() => computed(`[for each in range(200) : ${call}]`)).toThrow("more steps than allowed");
+});

@@ -89,14 +89,17 @@ function replaceText(text: string, from: string, to: string, budget: Budget): Va
   );
 }
 
-function compiled(pattern: string): Regex {
+function compiled(pattern: string, budget: Budget): Regex {
+  // An invalid pattern costs steps too, because `try` and `can` continue after it.
+  budget.step(pattern.length);
   const result = compileRegex(pattern);
   if (!result.ok) throw new FunctionFault(result.failure.message, 1);
+  budget.step(Math.ceil(result.value.size / 8));
   return result.value;
 }
 
 function regexReplace(text: string, pattern: string, replacement: string, budget: Budget): Value {
-  const regex = compiled(pattern);
+  const regex = compiled(pattern, budget);
   budget.step(Math.ceil((text.length * regex.size) / 50));
   // Each of many matches may read to the end of the text, so the actual work is counted match by match.
   const onWork = (work: number): void => budget.step(1 + (work >> 3));

@@ -75,9 +75,10 @@ function occurrences(value: string, part: string): number {
 }
 
 export function pattern(source: string, session: Session): Regex {
+  session.step(source.length);
   const compiled = compileRegex(source);
   if (!compiled.ok) return refuse(compiled.failure.message);
-  session.step(source.length);
+  charge(session)(compiled.value.size);
   return compiled.value;
 }
 

@@ -54,3 +54,10 @@ describe("a pattern that is very slow in a backtracking engine", () => {
     }
   });
 });
+
+test("a template pays for the size of each pattern that it compiles", () => {
+  const template = parseTemplate(`{{ range loop 10 }}{{ regexMatch "(?:abcdefghij){1000}" "" }}{{ end }}`);
+  if (!template.ok) throw new Error(template.failure.message);
+  const pass = render(template.value, snapshotOf(new Map()), { host, limits: { ...defaultLimits, stepsMax: 5000 } });
+  expect(pass.ok ? "rendered" : pass.failure.message).toContain("more than 5000 steps");
+});
