@@ -1,11 +1,11 @@
 import { policyErrors } from "#core/autoscaler";
-import type { Job, TaskGroup } from "#core/model";
+import type { Affinity, Constraint, Job, TaskGroup } from "#core/model";
 import { isTimeZone, parseCron } from "#core/values";
 import { failed, firstIndexes, grouped, type Problems, quoted, when } from "./problems.ts";
 import { progressiveProblems } from "./progressive.ts";
 import { deviceLimitProblems } from "./validate-devices.ts";
 import { networkProblems, volumeProblems } from "./validate-network.ts";
-import { affinityProblems, constraintProblems, spreadProblems } from "./validate-placement.ts";
+import { affinityProblems, constraintProblems, patternLimitProblems, spreadProblems } from "./validate-placement.ts";
 import {
   disconnectProblems,
   diskProblems,
@@ -26,6 +26,8 @@ const jobTypes = ["service", "batch", "system", "sysbatch"];
 
 /** Finds all problems that can be found by looking only at the job. */
 export function jobProblems(job: Job): Problems {
+  const excess = patternLimitProblems(placementRules(job));
+  if (excess.length > 0) return excess;
   const groups = job.taskGroups ?? [];
   return [
     ...headProblems(job),
@@ -45,6 +47,16 @@ export function jobProblems(job: Job): Problems {
     ]),
     ...parameterizedProblems(job),
   ];
+}
+
+function placementRules(job: Job): (Constraint | Affinity)[] {
+  const groups = job.taskGroups ?? [];
+  const tasks = groups.flatMap((group) => group.tasks ?? []);
+  const devices = tasks.flatMap((task) => task.resources?.devices ?? []);
+  return [job, ...groups, ...tasks, ...devices].flatMap((each) => [
+    ...(each.constraints ?? []),
+    ...(each.affinities ?? []),
+  ]);
 }
 
 function isBatch(type: string): boolean {

@@ -5,6 +5,22 @@ import { failed, type Problems, quoted, repeated, when } from "./problems.ts";
 const comparing = ["=", "==", "is", "!=", "not", "<", "<=", ">", ">="];
 const sets = ["set_contains", "set_contains_all", "set_contains_any"];
 
+/** The maximum total length of the regular expressions of a job or a volume. Reading them blocks the event loop. */
+const PATTERNS_LENGTH_MAX = 250_000;
+/** A shorter pattern counts as this long, because each one has a fixed cost, above all if it is invalid. */
+const COUNTED_LENGTH_MIN = 20;
+
+/** Refuses rules whose patterns would take too long to check. Call this before you check the rules themselves. */
+export function patternLimitProblems(rules: readonly (Constraint | Affinity)[]): Problems {
+  const length = rules
+    .filter(({ operand }) => operand === "regexp")
+    .reduce((sum, { rTarget }) => sum + Math.max(rTarget.length, COUNTED_LENGTH_MIN), 0);
+  return when([
+    length > PATTERNS_LENGTH_MAX,
+    `Regular expressions are too long together (the limit is ${PATTERNS_LENGTH_MAX} characters); use fewer or shorter ones`,
+  ]);
+}
+
 /** Checks each constraint. Messages refer to it by its number. */
 export function constraintProblems(constraints: readonly Constraint[] | null): Problems {
   return (constraints ?? []).flatMap((item, index) => failed(`Constraint ${index + 1}`, constraintFaults(item)));

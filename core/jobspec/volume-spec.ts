@@ -8,7 +8,7 @@ import { csiVolumeFile, sizesOf } from "./csi-spec.ts";
 import { decodeBlock } from "./decode.ts";
 import { type Problems, quoted, when } from "./problems.ts";
 import { constraint } from "./schema-placement.ts";
-import { constraintProblems } from "./validate-placement.ts";
+import { constraintProblems, patternLimitProblems } from "./validate-placement.ts";
 
 /**
  * Volume names are restricted because plugins run as root and put the name into paths and commands. The optional
@@ -74,6 +74,8 @@ export function volumeSpecFaults(volume: HostVolume): Problems {
   if ((constraints ?? []).length > CONSTRAINTS_MAX) return [`a volume may have at most ${CONSTRAINTS_MAX} constraints`];
   if ((capabilities ?? []).length > CAPABILITIES_MAX)
     return [`a volume may have at most ${CAPABILITIES_MAX} capabilities`];
+  const excess = patternLimitProblems(constraints ?? []);
+  if (excess.length > 0) return excess;
   return [
     ...when(
       [name === "", "missing name"],
