@@ -21,6 +21,8 @@ const ITEMS_PER_STEP = 10;
 export interface Filter<T> {
   /** The fields of the noun that the expression reads. */
   readonly fields: ReadonlySet<string>;
+  /** The total size of the patterns in the expression. */
+  readonly patternsSize: number;
   /** Says whether the expression is true for a row. Fails if a pattern would take too long. */
   test(row: Partial<T>): Result<boolean>;
 }
@@ -38,6 +40,10 @@ interface Selected {
 class Work {
   #stepsLeft = 0;
   #patternsSize = 0;
+
+  get patternsSize(): number {
+    return this.#patternsSize;
+  }
 
   /** Throws if the expression has too many large patterns. */
   addPattern(size: number): void {
@@ -97,7 +103,11 @@ export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TI
       context.work.begin();
       return test(row);
     };
-    return ok({ fields: context.fields, test: (row) => tested(begin, row, titles.field) });
+    return ok({
+      fields: context.fields,
+      patternsSize: context.work.patternsSize,
+      test: (row) => tested(begin, row, titles.field),
+    });
   } catch (error) {
     if (error instanceof FilterFault) return refused(titles.syntax + error.message);
     if (error instanceof FieldFault) return refused(titles.field + error.message, error.hint);

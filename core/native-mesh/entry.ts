@@ -20,12 +20,15 @@ interface Destination {
 
 /** Reads an entry for a namespace from JSON, and checks everything that does not depend on other entries. */
 export function parseEntry(json: string, namespace: string): Result<MeshEntry> {
-  if (json.length > ENTRY_LENGTH_MAX)
-    return err("too_large", `an entry may have at most ${ENTRY_LENGTH_MAX} characters`, {
-      hint: "remove descriptions, or let a wildcard stand for several sources",
-    });
-  const parsed = parseJson(json);
+  const parsed = refuseLongEntry(json) ?? parseJson(json);
   return parsed.ok ? attempt(() => readEntry(parsed.value, namespace)) : parsed;
+}
+
+export function refuseLongEntry(json: string): Result<never> | undefined {
+  if (json.length <= ENTRY_LENGTH_MAX) return undefined;
+  return err("too_large", `an entry may have at most ${ENTRY_LENGTH_MAX} characters`, {
+    hint: "remove descriptions, or let a wildcard stand for several sources",
+  });
 }
 
 export function parseEntryKind(kind: string): Result<EntryKind> {

@@ -17,5 +17,6 @@ export {
   withSource,
 } from "./intentions.ts";
 export { NodeRights } from "./node-rights.ts";
+export { checkProposedSource, parseProposedEntry } from "./proposals.ts";
 export { readSubject, subjectKey, type SubjectName, TRUST_DOMAIN } from "./subjects.ts";
 export { type TrafficSplit, trafficSplitsOf } from "./traffic-split.ts";

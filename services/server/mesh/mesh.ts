@@ -1,5 +1,5 @@
 import type { Result } from "#core/base";
-import { parseEntry, type SourceChange } from "#core/native-mesh";
+import { checkProposedSource, parseProposedEntry, type SourceChange } from "#core/native-mesh";
 import { Authority } from "./authority.ts";
 import type { MeshPorts, Written } from "./ports.ts";
 import { Sessions } from "./sessions.ts";
@@ -20,7 +20,7 @@ export class Mesh {
   }
 
   async putEntry(namespace: string, text: string, checkIndex: number | null): Promise<Result<Written>> {
-    const entry = parseEntry(text, namespace);
+    const entry = parseProposedEntry(text, namespace);
     if (!entry.ok) return entry;
     const payload = { namespace, json: JSON.stringify(entry.value), checkIndex };
     return this.#ports.diskRefusal() ?? this.#ports.propose({ name: "meshEntryPut", payload });
@@ -34,7 +34,9 @@ export class Mesh {
    * Changes an intention. Unlike `putEntry`, it works on a full disk, because an operator may have to deny calls
    * urgently.
    */
-  changeIntention(payload: SourceChange): Promise<Result<Written>> {
+  async changeIntention(payload: SourceChange): Promise<Result<Written>> {
+    const checked = checkProposedSource(this.#ports.store(), payload);
+    if (!checked.ok) return checked;
     return this.#ports.propose({ name: "meshIntentionChange", payload });
   }
 }

@@ -1,0 +1,42 @@
+import { expect, onTestFinished, test } from "vitest";
+import { orThrow } from "#core/base";
+import type { Command } from "#core/fsm";
+import { NativeRegion } from "#test/models";
+
+const LARGE = `(?:${"|".repeat(24)}){1000}`;
+const tooLarge = { failure: { message: expect.stringContaining("too large together") } };
+
+function change(source: string, count: number, PathRegex = LARGE) {
+  const json = JSON.stringify({ Permissions: Array(count).fill({ Action: "allow", HTTP: { PathRegex } }) });
+  return { namespace: "default", source, destination: "api", json, mayReplace: false };
+}
+
+async function httpRegion() {
+  const region = new NativeRegion();
+  onTestFinished(() => region[Symbol.dispose]());
+  const { mesh, book } = region;
+  const put = (entry: object) => mesh.putEntry("default", JSON.stringify({ Name: "api", ...entry }), null);
+  orThrow(await put({ Kind: "service-defaults", Protocol: "http" }));
+  return { mesh, put, apply: (command: Command) => book.apply(command).outcome };
+}
+
+test("invalid and costly patterns are refused before they reach the log", async () => {
+  const { mesh, put } = await httpRegion();
+  const { index } = orThrow(await mesh.changeIntention(change("a", 3)));
+  expect(await mesh.changeIntention(change("b", 3))).toMatchObject(tooLarge);
+  expect((await mesh.changeIntention(change("b", 1, "("))).ok).toBe(false);
+  const Routes = Array(5).fill({ Match: { HTTP: { QueryParam: [{ Name: "a", Regex: LARGE }] } } });
+  expect(await put({ Kind: "service-router", Routes })).toMatchObject(tooLarge);
+  const Subsets = Array.from("abcde", (name) => ({ [name]: { Filter: `Service.Meta.a matches "${LARGE}"` } }));
+  expect(await put({ Kind: "service-resolver", Subsets })).toMatchObject(tooLarge);
+  expect(orThrow(await mesh.changeIntention(change("b", 1, "/a.*"))).index).toBe(index + 1);
+});
+
+test("patterns in the log keep their effect, are cheap to apply, and do not prevent a denial", async () => {
+  const { mesh, apply } = await httpRegion();
+  const before = process.cpuUsage();
+  expect(apply({ name: "meshIntentionChange", payload: change("a", 300) }).ok).toBe(true);
+  expect(process.cpuUsage(before).user).toBeLessThan(500_000);
+  expect(apply({ name: "meshIntentionChange", payload: change("b", 1, LARGE + LARGE) }).ok).toBe(false);
+  expect((await mesh.changeIntention({ ...change("b", 0), json: '{"Action":"deny"}' })).ok).toBe(true);
+});
