@@ -1,5 +1,8 @@
-import { ownMember } from "#core/base";
+import { failure, FailureError, ok, ownMember, type Result } from "#core/base";
 import { compileRegex } from "#core/values";
+
+/** The maximum number of steps for all patterns of one decision about a call. Matching blocks the event loop. */
+const DECISION_STEPS_MAX = 1_000_000;
 
 export interface Intention {
   readonly ID: string;
@@ -71,9 +74,18 @@ export interface IntentionVerdict {
  * (https://developer.hashicorp.com/consul/docs/connect/intentions). The intention with the highest precedence that
  * names the source decides; without one, the default policy does. If the intention has HTTP permissions, the first one
  * that matches the request decides, or the default policy if none matches. Permissions deny every call to a service
- * that does not use HTTP.
+ * that does not use HTTP. The decision fails if a pattern cannot be evaluated, because that pattern might deny the call.
  */
-export function decide(intentions: readonly Intention[], defaultAllow: boolean, call: Call): IntentionVerdict {
+export function decide(intentions: readonly Intention[], defaultAllow: boolean, call: Call): Result<IntentionVerdict> {
+  try {
+    return ok(verdictOf(intentions, defaultAllow, call));
+  } catch (error) {
+    if (error instanceof FailureError) return { ok: false, failure: error.failure };
+    throw error;
+  }
+}
+
+function verdictOf(intentions: readonly Intention[], defaultAllow: boolean, call: Call): IntentionVerdict {
   const caller = { SourceNS: call.sourceNamespace ?? "default", SourceName: call.source };
   const by = intentions
     .toSorted((left, right) => right.Precedence - left.Precedence)
@@ -82,7 +94,9 @@ export function decide(intentions: readonly Intention[], defaultAllow: boolean, 
   if (!hasPermissions(by)) return { isAllowed: by.Action === "allow", by };
   const { request } = call;
   if (!request) return { isAllowed: false, by };
-  const permission = by.Permissions?.find((each) => matchesPermission(each, request));
+  const normal = { ...request, path: normalPath(request.path) };
+  const patterns = new Patterns();
+  const permission = by.Permissions?.find((each) => matchesPermission(each, normal, patterns));
   return { isAllowed: permission ? permission.Action === "allow" : defaultAllow, by };
 }
 
@@ -97,16 +111,20 @@ export function hasPathRule(intentions: readonly Intention[]): boolean {
   );
 }
 
-function matchesPermission({ HTTP: http }: IntentionPermission, request: NonNullable<Call["request"]>): boolean {
+function matchesPermission(
+  { HTTP: http }: IntentionPermission,
+  request: NonNullable<Call["request"]>,
+  patterns: Patterns,
+): boolean {
   if (!http) return true;
   const { PathExact: exact, PathPrefix: prefix, PathRegex: regex, Methods: methods, Header: headers } = http;
-  const path = normalPath(request.path);
+  const { path } = request;
   if (exact && path !== exact) return false;
   if (prefix && !path.startsWith(prefix)) return false;
-  if (regex && !wholeMatch(regex, path)) return false;
+  if (regex && !patterns.matchWhole(regex, path)) return false;
   if (methods && methods.length > 0 && !methods.includes(request.method)) return false;
   return (headers ?? []).every((header) =>
-    matchesHeader(header, ownMember(request.headers, header.Name.toLowerCase())),
+    matchesHeader(header, ownMember(request.headers, header.Name.toLowerCase()), patterns),
   );
 }
 
@@ -135,23 +153,47 @@ type HeaderRule = NonNullable<NonNullable<NonNullable<IntentionPermission["HTTP"
  * Matches a header as Envoy does. If the header is absent, only a rule about its presence can match; other rules do not
  * match, even if they are inverted.
  */
-function matchesHeader(rule: HeaderRule, value: string | undefined): boolean {
+function matchesHeader(rule: HeaderRule, value: string | undefined, patterns: Patterns): boolean {
   if (rule.Present) return (value !== undefined) !== (rule.Invert === true);
   if (value === undefined) return false;
-  return matchesValue(rule, value) !== (rule.Invert === true);
+  return matchesValue(rule, value, patterns) !== (rule.Invert === true);
 }
 
-function matchesValue(rule: HeaderRule, value: string): boolean {
+function matchesValue(rule: HeaderRule, value: string, patterns: Patterns): boolean {
   const fold = (text: string): string => (rule.IgnoreCase ? text.toLowerCase() : text);
   const given = fold(value);
   if (rule.Exact) return given === fold(rule.Exact);
   if (rule.Prefix) return given.startsWith(fold(rule.Prefix));
   if (rule.Suffix) return given.endsWith(fold(rule.Suffix));
   if (rule.Contains) return given.includes(fold(rule.Contains));
-  return rule.Regex ? wholeMatch(rule.Regex, value) : true;
+  return rule.Regex ? patterns.matchWhole(rule.Regex, value) : true;
 }
 
-function wholeMatch(pattern: string, text: string): boolean {
-  const compiled = compileRegex(`^(?:${pattern})$`);
-  return compiled.ok && compiled.value.test(text);
+/** Compiles and matches the patterns of one decision, which share a budget. */
+class Patterns {
+  #stepsLeft = DECISION_STEPS_MAX;
+
+  matchWhole(pattern: string, text: string): boolean {
+    const compiled = compileRegex(`^(?:${pattern})$`);
+    if (!compiled.ok)
+      refuse(
+        `the intention's pattern ${JSON.stringify(pattern)} cannot be checked: ${compiled.failure.message}`,
+        "simplify the pattern",
+      );
+    this.#spend(pattern.length + compiled.value.size);
+    return compiled.value.findAll(text, 1, (steps) => this.#spend(steps)).length > 0;
+  }
+
+  #spend(steps: number): void {
+    this.#stepsLeft -= steps;
+    if (this.#stepsLeft < 0)
+      refuse(
+        "the patterns of the intention take too long for this request",
+        "check a shorter path and shorter headers, or simplify the patterns",
+      );
+  }
+}
+
+function refuse(message: string, hint: string): never {
+  throw new FailureError(failure("bad_request", message, { hint }));
 }

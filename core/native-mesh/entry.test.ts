@@ -142,7 +142,7 @@ test("intentions distinguish between services of the same name in different name
   const { intend, store } = region();
   const [allow, deny] = ['{"Action":"allow"}', '{"Action":"deny"}'];
   const allows = (sourceNamespace: string, source: string): boolean =>
-    decide(intentionsFor(new Entries(store, "shop"), "api"), false, { source, sourceNamespace }).isAllowed;
+    orThrow(decide(intentionsFor(new Entries(store, "shop"), "api"), false, { source, sourceNamespace })).isAllowed;
   orThrow(intend("web", "api", allow));
   expect([allows("shop", "web"), allows("default", "web"), allows("shop", "other")]).toEqual([true, false, false]);
   orThrow(intend("*/*", "*", allow));

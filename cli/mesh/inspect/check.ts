@@ -30,10 +30,10 @@ export async function checkCall(command: CheckCommand, context: MeshContext): Pr
   const intentions = withPermissions(matched.value, entry.value);
   const call = { source, ...(request && { request: { ...request, headers: {} } }) };
   const verdict = decide(intentions, identity.defaultAllow, call);
-  if (verdict.by && hasPermissions(verdict.by) && !request)
+  if (verdict.ok && verdict.value.by && hasPermissions(verdict.value.by) && !request)
     return err("invalid", `what ${source} may do at ${destination} depends on the request`, {
       field: "-path",
       hint: "name it with -path and -method",
     });
-  return ok(verdict);
+  return verdict;
 }

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { orThrow } from "#core/base";
 import { decide, type Intention } from "#core/mesh";
 import { freeTcpPorts, until } from "#test/support";
 import { socketAddress } from "./common.ts";
@@ -44,7 +45,7 @@ test.skipIf(!existsSync(ENVOY))("another spelling of a path does not evade HTTP 
       const call = { source: "web", request: { method: "GET", path, headers: {} } };
       const isAllowed = allowed.includes(path);
       expect([path, await statusOf(port, path)]).toEqual([path, isAllowed ? 200 : 403]);
-      expect([path, decide(intentions, true, call).isAllowed]).toEqual([path, isAllowed]);
+      expect([path, orThrow(decide(intentions, true, call)).isAllowed]).toEqual([path, isAllowed]);
     }
   } finally {
     envoy.kill("SIGKILL");

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Prng } from "#core/base";
+import { orThrow, Prng } from "#core/base";
 import { type Call, decide, type Intention, type IntentionPermission, serviceUri } from "#core/mesh";
 import { judge } from "#test/models";
 import { rbacOf } from "./rbac.ts";
@@ -87,7 +87,7 @@ describe("intentions as RBAC", () => {
       for (let each = 0; each < 4; each++) {
         const call = randomCall(random);
         const asked = isHttp ? call : { source: call.source };
-        const expected = decide(intentions, defaultAllow, asked).isAllowed;
+        const expected = orThrow(decide(intentions, defaultAllow, asked)).isAllowed;
         if (judge(rbac, asked, serviceUri(TRUST, "dc7", asked.source)) !== expected)
           expect.fail(JSON.stringify({ round, intentions, defaultAllow, isHttp, asked, expected, rbac }, undefined, 1));
       }

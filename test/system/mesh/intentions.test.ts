@@ -4,7 +4,7 @@
  * writes with each default policy. The two policies are tested concurrently.
  */
 import { afterAll, describe, expect, test } from "vitest";
-import { Prng } from "#core/base";
+import { orThrow, Prng } from "#core/base";
 import { decide, type Intention, serviceUri } from "#core/mesh";
 import { parseIntentions } from "#integrations/consul";
 import { rbacOf } from "#integrations/envoy";
@@ -63,7 +63,7 @@ async function compare(consul: ConsulProcess, trustDomain: string, defaultAllow:
   const pairs = services.flatMap((destination, at) =>
     callers.map((source) => ({ source, destination, intentions: matches[at] as readonly Intention[] })),
   );
-  const decided = pairs.map((pair) => decide(pair.intentions, defaultAllow, pair).isAllowed);
+  const decided = pairs.map((pair) => orThrow(decide(pair.intentions, defaultAllow, pair)).isAllowed);
   const ask = (): Promise<boolean[]> =>
     Promise.all(pairs.map(({ source, destination }) => authorized(consul, trustDomain, source, destination)));
   let answers = await ask();

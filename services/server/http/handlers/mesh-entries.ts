@@ -131,7 +131,9 @@ const checkIntention = withFlags(pairOf, (request, ports, { namespace, source, d
       sourceNamespace: caller.namespace,
       ...(isHttp(entries.protocolOf(destination)) && { request: sent }),
     };
-    const { isAllowed, by } = decide(intentionsFor(entries, destination), false, call);
+    const verdict = decide(intentionsFor(entries, destination), false, call);
+    if (!verdict.ok) return verdict;
+    const { isAllowed, by } = verdict.value;
     return ok({ index: tableIndex(store), json: JSON.stringify({ Allowed: isAllowed, Intention: by ?? null }) });
   };
   return answer({ watch: [watchKey.table(TABLE)], find }, request, ports);
