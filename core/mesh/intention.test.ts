@@ -21,7 +21,7 @@ test.each([
   ["many searches in headers", 30, { Header: [{ Name: "a", Regex: "(?:.*){50}b" }] }],
   ["many large patterns", 120, { PathRegex: "(?:abcdefghij){1000}" }],
 ])("a decision that needs %s fails instead of skipping a denial", (_, count, HTTP) => {
-  const Permissions = Array(count).fill({ Action: "deny", HTTP });
+  const Permissions = Array.from({ length: count }, () => ({ Action: "deny" as const, HTTP }));
   const intention = { ID: "1", SourceName: "web", DestinationName: "api", Precedence: 9, Permissions };
   const request = { method: "GET", path: "/a".repeat(300), headers: { a: "a".repeat(600) } };
   expect(decide([intention], true, { source: "web", request })).toMatchObject({

@@ -7,7 +7,9 @@ const LARGE = `(?:${"|".repeat(24)}){1000}`;
 const tooLarge = { failure: { message: expect.stringContaining("too large together") } };
 
 function change(source: string, count: number, PathRegex = LARGE) {
-  const json = JSON.stringify({ Permissions: Array(count).fill({ Action: "allow", HTTP: { PathRegex } }) });
+  const json = JSON.stringify({
+    Permissions: Array.from({ length: count }, () => ({ Action: "allow", HTTP: { PathRegex } })),
+  });
   return { namespace: "default", source, destination: "api", json, mayReplace: false };
 }
 
@@ -25,7 +27,7 @@ test("invalid and costly patterns are refused before they reach the log", async 
   const { index } = orThrow(await mesh.changeIntention(change("a", 3)));
   expect(await mesh.changeIntention(change("b", 3))).toMatchObject(tooLarge);
   expect((await mesh.changeIntention(change("b", 1, "("))).ok).toBe(false);
-  const Routes = Array(5).fill({ Match: { HTTP: { QueryParam: [{ Name: "a", Regex: LARGE }] } } });
+  const Routes = Array.from({ length: 5 }, () => ({ Match: { HTTP: { QueryParam: [{ Name: "a", Regex: LARGE }] } } }));
   expect(await put({ Kind: "service-router", Routes })).toMatchObject(tooLarge);
   const Subsets = Array.from("abcde", (name) => ({ [name]: { Filter: `Service.Meta.a matches "${LARGE}"` } }));
   expect(await put({ Kind: "service-resolver", Subsets })).toMatchObject(tooLarge);
