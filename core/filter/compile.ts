@@ -10,12 +10,15 @@ const LENGTH_MAX = 8192;
  * of patterns.
  */
 const ROW_STEPS_MAX = 200_000;
+/** The maximum number of steps for rows that are all tested without a pause. */
+const SELECTION_STEPS_MAX = 2_000_000;
 /** The maximum total size of the compiled patterns of an expression. Compiling more would take too long. */
 const PATTERNS_SIZE_MAX = 50_000;
 /** These constants convert other work into steps: characters compared, characters encoded as JSON, items visited. */
 const COMPARED_PER_STEP = 400;
 const ENCODED_PER_STEP = 10;
 const ITEMS_PER_STEP = 10;
+const SLOW_HINT = "use shorter or fewer patterns, or compare with `==`";
 
 /** A compiled expression. */
 export interface Filter<T> {
@@ -25,6 +28,8 @@ export interface Filter<T> {
   readonly patternsSize: number;
   /** Says whether the expression is true for a row. Fails if a pattern would take too long. */
   test(row: Partial<T>): Result<boolean>;
+  /** Returns the rows that pass, for callers that cannot pause between rows. Fails if that would take too long. */
+  select(rows: Iterable<T>): Result<T[]>;
 }
 
 type Test = (row: unknown) => boolean;
@@ -38,6 +43,8 @@ interface Selected {
 
 /** Limits the work of a filter. A step is one instruction of a pattern applied to one character of a string. */
 class Work {
+  /** The steps that the current row has really taken. For patterns, they are usually far fewer than those reserved. */
+  stepsOfRow = 0;
   #stepsLeft = 0;
   #patternsSize = 0;
 
@@ -53,16 +60,18 @@ class Work {
 
   begin(): void {
     this.#stepsLeft = ROW_STEPS_MAX;
+    this.stepsOfRow = 0;
   }
 
-  /** Throws if testing the row takes too many steps. */
   spend(steps: number, name: string): void {
+    this.reserve(steps, name);
+    this.stepsOfRow += steps;
+  }
+
+  /** Throws if testing the row may take too many steps. */
+  reserve(steps: number, name: string): void {
     this.#stepsLeft -= steps;
-    if (this.#stepsLeft < 0)
-      throw new FieldFault(
-        `the filter takes too long for a value of ${name}`,
-        "use shorter or fewer patterns, or compare with `==`",
-      );
+    if (this.#stepsLeft < 0) throw new FieldFault(`the filter takes too long for a value of ${name}`, SLOW_HINT);
   }
 }
 
@@ -107,6 +116,7 @@ export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TI
       fields: context.fields,
       patternsSize: context.work.patternsSize,
       test: (row) => tested(begin, row, titles.field),
+      select: (rows) => passingRows(begin, rows, context.work, titles.field),
     });
   } catch (error) {
     if (error instanceof FilterFault) return refused(titles.syntax + error.message);
@@ -126,6 +136,19 @@ function tested(test: Test, row: unknown, title: string): Result<boolean> {
     if (error instanceof FieldFault) return refused(title + error.message, error.hint);
     throw error;
   }
+}
+
+function passingRows<T>(test: Test, rows: Iterable<T>, work: Work, title: string): Result<T[]> {
+  const passing: T[] = [];
+  let steps = 0;
+  for (const row of rows) {
+    const passes = tested(test, row, title);
+    if (!passes.ok) return passes;
+    steps += work.stepsOfRow;
+    if (steps > SELECTION_STEPS_MAX) return refused(`${title}the filter takes too long for so many rows`, SLOW_HINT);
+    if (passes.value) passing.push(row);
+  }
+  return ok(passing);
 }
 
 function compile(context: Context, expression: Expression): Test {
@@ -257,8 +280,8 @@ function matching(type: FieldType, pattern: string, { name, work }: Tested): Tes
   work.addPattern(value.size);
   return (found) => {
     const text = found as string;
-    work.spend(value.size * (text.length + 1), name);
-    return value.test(text);
+    work.reserve(value.size * (text.length + 1), name);
+    return value.findAll(text, 1, (steps) => (work.stepsOfRow += steps)).length > 0;
   };
 }
 

@@ -125,13 +125,8 @@ function chosen(
   if (expression === "") return ok(chooseInstances(rows, choice, sha256Hex));
   const filter = compileFilter(ServiceRegistration, expression);
   if (!filter.ok) return filter;
-  const passing: ServiceRegistration[] = [];
-  for (const row of rows) {
-    const passes = filter.value.test(row);
-    if (!passes.ok) return passes;
-    if (passes.value) passing.push(row);
-  }
-  return ok(chooseInstances(passing, choice, sha256Hex));
+  const passing = filter.value.select(rows);
+  return passing.ok ? ok(chooseInstances(passing.value, choice, sha256Hex)) : passing;
 }
 
 function sha256Hex(bytes: Uint8Array): string {
