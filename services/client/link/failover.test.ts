@@ -62,6 +62,20 @@ test("a server that connects quickly but has stopped answering does not win over
   expect(dialled).toEqual(["stuck:1", "far:1"]);
 });
 
+test("repeated searches connect to each silent server only once", async () => {
+  const [timers, dialled] = [new ManualTime(), [] as string[]];
+  const connect = (address: string): ServerConnections => {
+    dialled.push(address);
+    return followerAt(address, timers, () => true);
+  };
+  const ports = { timers, random: new Prng(1), logger: new MemoryLogger(), requests: () => undefined };
+  const link = new RpcLink({ ...ports, servers: ["a:1", "b:1"], region: "global", connect });
+  void link.register(sampleNode(1), new AbortController().signal);
+  for (let second = 0; second < 4; second++) await timers.pass(1000).then(() => link.seekFasterServer());
+  link.close();
+  expect(dialled.toSorted()).toEqual(["a:1", "b:1"]);
+});
+
 const TTL_MS = 10_000;
 const GRACE_MS = 10_000;
 const HOLD_MS = 5_000;

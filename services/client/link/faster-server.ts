@@ -11,6 +11,8 @@ const RIVALS_MAX = 4;
 interface Search {
   readonly chosen: ServerConnections;
   readonly others: readonly string[];
+  /** The addresses that this search, or an earlier one for the same connection, is trying. */
+  readonly underway: Set<string>;
   readonly connect: (address: string) => ServerConnections;
   readonly region: string;
   /**
@@ -29,7 +31,7 @@ interface Search {
  * has only seconds left until it counts as down, so it cannot wait for a second one.
  */
 export function findFasterServer(search: Search): void {
-  const { chosen, others, connect, timers, found } = search;
+  const { chosen, others, underway, connect, timers, found } = search;
   if (!chosen.connected) return;
   const rivals = new Set<ServerConnections>();
   const ended = new AbortController();
@@ -44,12 +46,17 @@ export function findFasterServer(search: Search): void {
   };
   const attempt = async (rival: ServerConnections): Promise<void> => {
     rivals.add(rival);
-    if (!(await works(rival)) || !rivals.delete(rival)) return;
+    underway.add(rival.address);
+    const hasAnswered = await works(rival);
+    underway.delete(rival.address);
+    if (!rivals.delete(rival)) return;
+    if (!hasAnswered) return rival.close();
     end();
     found(rival);
   };
   const timer = timers.after(HEAD_START_MS, () => {
-    for (const address of others.slice(0, RIVALS_MAX)) void attempt(connect(address));
+    const idle = others.filter((address) => !underway.has(address));
+    for (const address of idle.slice(0, RIVALS_MAX)) void attempt(connect(address));
   });
   void works(chosen).then(end);
 }

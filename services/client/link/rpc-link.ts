@@ -91,6 +91,7 @@ export class RpcLink implements ServerLink {
   #hasLostCall = false;
   /** The servers that have failed since the last answer. One that connects but never answers must not win a race. */
   readonly #suspects = new Set<string>();
+  #rivalsUnderway = new Set<string>();
   readonly #answers = new CallerQuota(ANSWERS_AT_ONCE_MAX, ANSWERS_AT_ONCE_MAX, ANSWERS_RESERVE);
   #refusals = 0;
   #trouble: string | undefined = "no server has answered yet";
@@ -232,6 +233,7 @@ export class RpcLink implements ServerLink {
     findFasterServer({
       chosen,
       others: this.#servers.all.slice(1).filter((other) => !this.#suspects.has(other)),
+      underway: this.#rivalsUnderway,
       connect: (address) => this.#connect(address),
       region: this.#options.region,
       timers: this.#options.timers,
@@ -303,6 +305,7 @@ export class RpcLink implements ServerLink {
     if (this.#connections !== connections) return;
     this.#connections = undefined;
     this.#stream = undefined;
+    this.#rivalsUnderway = new Set();
     this.#trouble = reason.message;
     this.#isWatching = false;
     if (this.#leaving.signal.aborted) return;
