@@ -60,7 +60,7 @@ export class CgroupPause {
     }).on("error", () => {});
   }
 
-  /** Whether the shell has ended the pause at its time limit. */
+  /** Whether the shell has exited, normally after it has ended the pause at its time limit. */
   get hasExpired(): boolean {
     return this.#shell.exitCode !== null;
   }

@@ -140,7 +140,12 @@ function pauseOnly(suspects: readonly Suspect[], wait: FileWait): Map<string, Su
 
 /** Overlapping waits can outlast a pause. Its task runs again then, and its work must not count against it. */
 function forgetExpiredPauses(): void {
-  for (const [runId, { pause }] of paused) if (pause.hasExpired) paused.delete(runId);
+  for (const [runId, { pause }] of paused) {
+    if (!pause.hasExpired) continue;
+    // A shell that has failed may have restored nothing.
+    pause.end();
+    paused.delete(runId);
+  }
 }
 
 function release(runId: string, reason: unknown): void {
