@@ -20,7 +20,7 @@ export function parseProposedEntry(json: string, namespace: string): Result<Mesh
   const entry = parseEntry(json, namespace);
   if (!entry.ok || patternSizes(entry.value).reduce((sum, size) => sum + size, 0) <= PATTERNS_SIZE_MAX) return entry;
   return err("bad_request", `the patterns of ${entry.value.Kind}/${entry.value.Name} are too large together`, {
-    hint: "use fewer patterns or lower repeat counts, or match by prefix",
+    hint: `their total size may be ${PATTERNS_SIZE_MAX}; use fewer patterns or lower repeat counts, or match by prefix`,
   });
 }
 
@@ -30,7 +30,8 @@ export function checkProposedSource(store: Store, change: SourceChange): Result<
   const entries = new Entries(store, change.namespace);
   const entry = refuseLongEntry(change.json) ?? withSource(entries, { ...change, mayReplace: true });
   if (!entry.ok || !entry.value) return entry;
-  // An operator must be able to deny calls even if the patterns of the other sources exceed the limit.
+  // An operator must be able to deny calls even if the patterns of the other sources exceed the limit. The changed
+  // source is the last one.
   const addsPatterns = sourceSizes(entry.value.Sources.slice(-1)).length > 0;
   return (addsPatterns ? parseProposedEntry : parseEntry)(JSON.stringify(entry.value), change.namespace);
 }
