@@ -24,7 +24,7 @@ function relayedNode({ isReading = true } = {}) {
     objectMode: true,
     write(bytes: Buffer, _encoding, done) {
       const { callId, lease } = orThrow(decodeBinary(NodeDown, bytes));
-      expect(lease).toEqual({ heartbeatTtlMs: 10_000, known: null, servers: ["leader"] });
+      expect(lease).toEqual({ heartbeatTtlMs: 10_000, known: null, isPending: false, servers: ["leader"] });
       answered.push(callId);
       if (isReading) done();
     },
