@@ -14,7 +14,7 @@ while [ $# -gt 0 ]; do echo "$2" >"$1"; shift 2; done; rm -f "$record"`;
 const CONTROLS = {
   1: { freezer: "freezer.state", frozen: "FROZEN", cpu: { "cpu.shares": "262144", "cpu.cfs_quota_us": "-1" } },
   2: { freezer: "cgroup.freeze", frozen: "1", cpu: { "cpu.weight": "10000", "cpu.max": "max" } },
-}[hierarchies().version];
+};
 
 type Setting = readonly [path: string, value: string];
 
@@ -33,13 +33,14 @@ export class CgroupPause {
    * Returns undefined if that is not possible, or if somebody else has frozen the group.
    */
   static begin(agent: string, name: string, cgroups: string): CgroupPause | undefined {
+    const controls = CONTROLS[hierarchies().version];
     const folders = foldersOf(name, cgroups, "freezer");
-    const freezer = folders[0] && join(folders[0], CONTROLS.freezer);
+    const freezer = folders[0] && join(folders[0], controls.freezer);
     if (!freezer || !/^(0|THAWED)$/m.test(readControl(freezer) ?? "")) return undefined;
     const limits = foldersOf(name, cgroups, "cpu").flatMap((folder) =>
-      Object.entries(CONTROLS.cpu).map(([file, value]): Setting => [join(folder, file), value]),
+      Object.entries(controls.cpu).map(([file, value]): Setting => [join(folder, file), value]),
     );
-    const settings: Setting[] = [[freezer, CONTROLS.frozen], ...limits];
+    const settings: Setting[] = [[freezer, controls.frozen], ...limits];
     const pause = new CgroupPause(folders, settings, join(RECORDS, `${agent}-${basename(name)}`));
     if (pause.#shell.pid === undefined) return undefined;
     succeeds(() => mkdirSync(RECORDS, { mode: 0o700 }));

@@ -60,22 +60,23 @@ export function busyThread(thread: number): BusyThread | undefined {
   const place = letter === "D" ? read(thread, "wchan") : "";
   if (RESTING.test(place)) return undefined;
   const sleeping = LOCKING.test(place) ? "queued" : "waiting";
+  const io = read(thread, "io");
   return {
     thread,
     isKernel: (Number(flags) & KERNEL_THREAD_FLAG) !== 0,
     state: letter === "R" ? "runnable" : sleeping,
-    calls: String(read(thread, "io").match(/^sysc.*/gm)),
+    calls: String(io.match(/^sysc.*/gm)),
     userTicks: Number(userTicks),
     systemTicks: Number(systemTicks),
-    effortMs: effortMsOf(thread),
+    effortMs: effortMsOf(thread, io),
   };
 }
 
 /** Returns the processor time of a thread, plus an allowance for the data that it has moved to or from a disk. */
-export function effortMsOf(thread: number): number {
+export function effortMsOf(thread: number, io: string = read(thread, "io")): number {
   // Not every kernel has the exact number. A tick lasts ten milliseconds.
   const cpuMs = Number(read(thread, "schedstat").split(" ")[0]) / 1e6 || Number(statOf(thread)[12] ?? 0) * 10;
-  const counters = [...read(thread, "io").matchAll(/^(?:read|write)_bytes: (\d+)/gm)];
+  const counters = [...io.matchAll(/^(?:read|write)_bytes: (\d+)/gm)];
   return counters.reduce((sum, [, bytes]) => sum + Number(bytes) / EFFORT_BYTES_PER_MS, cpuMs);
 }
 
