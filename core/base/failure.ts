@@ -79,6 +79,16 @@ export function orThrow<T>(result: Result<T>): T {
   return result.value;
 }
 
+/** Runs `work`, and turns a `FailureError` that it throws into a failed result. Other errors are not caught. */
+export function resultOf<T>(work: () => T): Result<T> {
+  try {
+    return ok(work());
+  } catch (error) {
+    if (error instanceof FailureError) return { ok: false, failure: error.failure };
+    throw error;
+  }
+}
+
 /** Returns the `Failure` inside a thrown value. Any other error becomes the cause of an `internal` failure. */
 export function failureOf(thrown: unknown): Failure {
   if (thrown instanceof FailureError) return thrown.failure;

@@ -40,6 +40,7 @@ export {
   noLeader,
   ok,
   orThrow,
+  resultOf,
 } from "./failure.ts";
 export { matchesGlob } from "./glob.ts";
 export { Heap } from "./heap.ts";

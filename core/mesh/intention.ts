@@ -1,4 +1,4 @@
-import { failure, FailureError, ok, ownMember, type Result } from "#core/base";
+import { failure, FailureError, ownMember, type Result, resultOf } from "#core/base";
 import { compileRegex } from "#core/values";
 
 /** The maximum number of steps for all patterns of one decision about a call. Matching blocks the event loop. */
@@ -77,12 +77,7 @@ export interface IntentionVerdict {
  * that does not use HTTP. The decision fails if a pattern cannot be evaluated, because that pattern might deny the call.
  */
 export function decide(intentions: readonly Intention[], defaultAllow: boolean, call: Call): Result<IntentionVerdict> {
-  try {
-    return ok(verdictOf(intentions, defaultAllow, call));
-  } catch (error) {
-    if (error instanceof FailureError) return { ok: false, failure: error.failure };
-    throw error;
-  }
+  return resultOf(() => verdictOf(intentions, defaultAllow, call));
 }
 
 function verdictOf(intentions: readonly Intention[], defaultAllow: boolean, call: Call): IntentionVerdict {

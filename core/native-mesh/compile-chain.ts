@@ -2,7 +2,7 @@
  * Compiles routers, splitters and resolvers into the discovery chain of a service, by the rules that Consul documents
  * (https://developer.hashicorp.com/consul/docs/manage-traffic/discovery-chain).
  */
-import { failure, FailureError, ownMember, type Result } from "#core/base";
+import { failure, FailureError, ownMember, type Result, resultOf } from "#core/base";
 import {
   type ChainNode,
   type ChainTarget,
@@ -13,7 +13,7 @@ import {
   serviceSni,
 } from "#core/mesh";
 import type { Entries } from "./entries.ts";
-import { attempt, type EntryOf } from "./entry.ts";
+import type { EntryOf } from "./entry.ts";
 
 /** The location for which a chain is compiled. A datacenter here is a region, because identities use Consul's terms. */
 export interface ChainPlace {
@@ -46,7 +46,7 @@ const LOOK_UPS_MAX = 10_000;
 const SPLITTER_DEPTH_MAX = 16;
 
 export function compileChain(entries: Entries, service: string, place: ChainPlace): Result<DiscoveryChain> {
-  return attempt(() => new ChainCompiler(entries, service, place).compile());
+  return resultOf(() => new ChainCompiler(entries, service, place).compile());
 }
 
 /**

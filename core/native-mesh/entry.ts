@@ -1,4 +1,4 @@
-import { err, FailureError, ok, type Result } from "#core/base";
+import { err, type Result, resultOf } from "#core/base";
 import { parseJson } from "#core/wire";
 import { entryShapes } from "./entry-shapes.ts";
 import { membersOf, oneOf, plainName, refuse, refuseRepeated } from "./shape.ts";
@@ -21,7 +21,7 @@ interface Destination {
 /** Reads an entry for a namespace from JSON, and checks everything that does not depend on other entries. */
 export function parseEntry(json: string, namespace: string): Result<MeshEntry> {
   const parsed = refuseLongEntry(json) ?? parseJson(json);
-  return parsed.ok ? attempt(() => readEntry(parsed.value, namespace)) : parsed;
+  return parsed.ok ? resultOf(() => readEntry(parsed.value, namespace)) : parsed;
 }
 
 export function refuseLongEntry(json: string): Result<never> | undefined {
@@ -32,17 +32,7 @@ export function refuseLongEntry(json: string): Result<never> | undefined {
 }
 
 export function parseEntryKind(kind: string): Result<EntryKind> {
-  return attempt(() => oneOf(...entryKinds)(kind, "Kind"));
-}
-
-/** Runs `read`, and turns a `FailureError` that it throws into a failed result. */
-export function attempt<T>(read: () => T): Result<T> {
-  try {
-    return ok(read());
-  } catch (error) {
-    if (error instanceof FailureError) return { ok: false, failure: error.failure };
-    throw error;
-  }
+  return resultOf(() => oneOf(...entryKinds)(kind, "Kind"));
 }
 
 function readEntry(value: unknown, namespace: string): MeshEntry {

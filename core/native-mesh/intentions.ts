@@ -1,8 +1,8 @@
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, resultOf } from "#core/base";
 import { ANY_SOURCE, type Intention } from "#core/mesh";
 import { parseJson } from "#core/wire";
 import type { Entries } from "./entries.ts";
-import { attempt, type EntryOf } from "./entry.ts";
+import type { EntryOf } from "./entry.ts";
 import { intentionSource } from "./entry-shapes.ts";
 
 type Source = EntryOf<"service-intentions">["Sources"][number];
@@ -78,5 +78,5 @@ export function withSource(entries: Entries, change: SourceChange): Result<Entry
 
 function readSource(json: string, names: object): Result<Source[]> {
   const parsed = parseJson(json);
-  return parsed.ok ? attempt(() => [intentionSource([names, parsed.value], "Source")]) : parsed;
+  return parsed.ok ? resultOf(() => [intentionSource([names, parsed.value], "Source")]) : parsed;
 }
