@@ -281,7 +281,7 @@ function matching(type: FieldType, pattern: string, { name, work }: Tested): Tes
   return (found) => {
     const text = found as string;
     work.reserve(value.size * (text.length + 1), name);
-    return value.findAll(text, 1, (steps) => (work.stepsOfRow += steps)).length > 0;
+    return value.test(text, (steps) => (work.stepsOfRow += steps));
   };
 }
 

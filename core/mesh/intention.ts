@@ -176,7 +176,7 @@ class Patterns {
         "simplify the pattern",
       );
     this.#spend(pattern.length + compiled.value.size);
-    return compiled.value.findAll(text, 1, (steps) => this.#spend(steps)).length > 0;
+    return compiled.value.test(text, (steps) => this.#spend(steps));
   }
 
   #spend(steps: number): void {

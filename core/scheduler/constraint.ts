@@ -56,7 +56,7 @@ export class TextSearch {
   hasPattern(text: string, pattern: string): boolean {
     const regex = this.#compile(pattern);
     if (regex === undefined || regex.size * (text.length + 1) > this.#stepsLeft) return false;
-    return regex.findAll(text, 1, (steps) => (this.#stepsLeft -= steps)).length > 0;
+    return regex.test(text, (steps) => (this.#stepsLeft -= steps));
   }
 
   /** Whether a comma-separated list contains every word, or some word, of another one. */

@@ -77,9 +77,9 @@ export class Regex {
     return this.#plan.size;
   }
 
-  /** Whether the pattern matches anywhere in the text. */
-  test(text: string): boolean {
-    return this.find(text) !== undefined;
+  /** Whether the pattern matches anywhere in the text. `onWork` is the same as for `findAll`. */
+  test(text: string, onWork?: (work: number) => void): boolean {
+    return this.findAll(text, 1, onWork).length > 0;
   }
 
   /** Finds the leftmost match at or after an offset. */
