@@ -16,6 +16,12 @@ const SLOW_TESTS =
  */
 const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
 
+/**
+ * This test cannot run in a thread. A socket closes a descriptor that the test has opened, and Node would close the
+ * same number again when the thread ends, by which time it belongs to the test runner.
+ */
+const PIPE_TEST = "services/client/supervisor/pipe.test.ts";
+
 const compiled = ["node", "import", "module", "default"];
 const sources = ["source", ...compiled];
 
@@ -42,11 +48,11 @@ export default defineConfig({
             "cli/**/*.test.ts",
             "test/{tidy,sim,support,models,fixtures,tools,fuzz}/**/*.test.ts",
           ],
-          exclude: ["**/node_modules/**", "dist/**", SLOW_TESTS],
+          exclude: ["**/node_modules/**", "dist/**", SLOW_TESTS, PIPE_TEST],
           testTimeout: 30_000,
         },
       },
-      processes("processes", ["test/{conformance,integration}/**/*.test.ts", SLOW_TESTS], [TIMED_TEST]),
+      processes("processes", ["test/{conformance,integration}/**/*.test.ts", SLOW_TESTS, PIPE_TEST], [TIMED_TEST]),
       processes("timed", [TIMED_TEST]),
       processes("system", ["test/system/**/*.test.ts"]),
       processes("terraform", ["test/terraform/**/*.test.ts"]),
