@@ -28,8 +28,11 @@ export interface Filter<T> {
   readonly patternsSize: number;
   /** Says whether the expression is true for a row. Fails if a pattern would take too long. */
   test(row: Partial<T>): Result<boolean>;
-  /** Returns the rows that pass, for callers that cannot pause between rows. Fails if that would take too long. */
-  select(rows: Iterable<T>): Result<T[]>;
+  /**
+   * Returns the rows that pass, for callers that cannot pause between rows. Fails if that would take too long in total.
+   * `slowRow` says what happens if a single row would take too long.
+   */
+  select(rows: Iterable<T>, slowRow?: "fail" | "skip"): Result<T[]>;
 }
 
 type Test = (row: unknown) => boolean;
@@ -116,7 +119,8 @@ export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TI
       fields: context.fields,
       patternsSize: context.work.patternsSize,
       test: (row) => tested(begin, row, titles.field),
-      select: (rows) => passingRows(begin, rows, context.work, titles.field),
+      select: (rows, slowRow) =>
+        passingRows(slowRow === "skip" ? falseIfSlow(begin) : begin, rows, context.work, titles.field),
     });
   } catch (error) {
     if (error instanceof FilterFault) return refused(titles.syntax + error.message);
@@ -136,6 +140,13 @@ function tested(test: Test, row: unknown, title: string): Result<boolean> {
     if (error instanceof FieldFault) return refused(title + error.message, error.hint);
     throw error;
   }
+}
+
+function falseIfSlow(test: Test): Test {
+  return (row) => {
+    const passes = tested(test, row, "");
+    return passes.ok && passes.value;
+  };
 }
 
 function passingRows<T>(test: Test, rows: Iterable<T>, work: Work, title: string): Result<T[]> {

@@ -76,13 +76,14 @@ export function endpointRows(store: Store, subject: Named, region: string): Watc
     const problem = `region ${region} has no subset ${subset} of ${name}; write its service-resolver entry there too`;
     return { value: [], watch: entries.watchKeys, problem };
   }
-  const { value, watch } = proxiesOf(store, namespace, name, selects.value);
+  const { value, watch, problem } = proxiesOf(store, namespace, name, selects.value);
   const healthy = value.filter(({ checks }) => checks?.every(({ status }) => status === "passing"));
   return {
     value: healthy
       .slice(0, ADDRESSES_MAX)
       .map(({ service }) => rowAt(service.address, service.port, service.weights.passing)),
     watch: [...watch, ...entries.watchKeys],
+    problem,
   };
 }
 

@@ -26,7 +26,7 @@ export interface ServedService {
   readonly SNI?: string;
 }
 
-type Selection = (instance: MeshInstance) => boolean;
+export type Selection = (instances: MeshInstance[]) => Omit<Watched<MeshInstance[]>, "watch">;
 /** The part that an instance plays in the mesh. */
 type Role = MeshEndpoint["kind"] | "outsider";
 
@@ -40,11 +40,10 @@ const SERVICES = "service_registrations";
  */
 export function proxiesOf(store: Store, namespace: string, name: string, selects: Selection): Watched<MeshInstance[]> {
   const gateways = terminatingGatewaysOf(store, namespace, name);
+  const { value, problem } = selects(instancesWith("proxy", store, namespace, name));
   return {
-    value: [
-      ...instancesWith("proxy", store, namespace, name).filter(selects),
-      ...gateways.flatMap((gateway) => instancesWith("terminating", store, namespace, gateway)),
-    ],
+    problem,
+    value: [...value, ...gateways.flatMap((gateway) => instancesWith("terminating", store, namespace, gateway))],
     watch: [
       watchKey.row("mesh_entries", "terminating-gateway", namespace),
       ...[name, ...gateways].map((each) => watchKey.row(SERVICES, each, namespace)),
@@ -83,8 +82,8 @@ export function outsidersOf(
   name: string,
   selects: Selection,
 ): Watched<MeshInstance[]> {
-  const value = instancesWith("outsider", store, namespace, name).filter(selects);
-  return { value, watch: [watchKey.row(SERVICES, name, namespace)] };
+  const selected = selects(instancesWith("outsider", store, namespace, name));
+  return { ...selected, watch: [watchKey.row(SERVICES, name, namespace)] };
 }
 
 /** Returns the services behind a gateway. A wildcard stands for the registered services that suit the gateway. */

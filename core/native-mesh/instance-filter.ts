@@ -1,14 +1,18 @@
-import { ok, type Result } from "#core/base";
+import { messageWithHint, ok, type Result } from "#core/base";
 import { compileFilter } from "#core/filter";
 import { MeshInstance } from "#core/model";
+import type { Selection } from "./catalogue.ts";
 
-/** Compiles the filter of a subset. An empty filter selects all instances, and one that takes too long selects none. */
-export function instanceFilter(expression: string): Result<(instance: MeshInstance) => boolean> {
-  if (expression === "") return ok(() => true);
+/**
+ * Compiles the filter of a subset. An empty filter selects all instances. An instance whose values take too long to
+ * test is left out, so that it cannot take the traffic away from the others.
+ */
+export function instanceFilter(expression: string): Result<Selection> {
+  if (expression === "") return ok((instances) => ({ value: instances }));
   const filter = compileFilter(MeshInstance, expression, { syntax: "", field: "" });
   if (!filter.ok) return filter;
-  return ok((instance) => {
-    const tested = filter.value.test(instance);
-    return tested.ok && tested.value;
+  return ok((instances) => {
+    const selected = filter.value.select(instances, "skip");
+    return selected.ok ? { value: selected.value } : { value: [], problem: messageWithHint(selected.failure) };
   });
 }

@@ -89,6 +89,6 @@ function asJson(watched: Watched<unknown>): Result<Watched<string>> {
 function readInstances(store: Store, { topic, namespace, name, detail }: SubjectName): Result<Watched<string>> {
   const selects = instanceFilter(detail);
   if (!selects.ok) return selects;
-  const { value, watch } = (topic === "proxies" ? proxiesOf : outsidersOf)(store, namespace, name, selects.value);
-  return ok({ value: `[${value.map((each) => encodeJson(MeshInstance, each)).join(",")}]`, watch });
+  const found = (topic === "proxies" ? proxiesOf : outsidersOf)(store, namespace, name, selects.value);
+  return ok({ ...found, value: `[${found.value.map((each) => encodeJson(MeshInstance, each)).join(",")}]` });
 }

@@ -146,3 +146,18 @@ test("the services of mesh gateways are listed again only when one joins or leav
   expect(wakes(() => region.run("db", { name: "db" }, "shop"))).toBe(true);
   expect(wakes(() => book.report("complete", book.store.allocations.ofJob("shop", "db")))).toBe(true);
 });
+
+test("a filter that is too slow for all instances together is reported, and is tried again when they change", () => {
+  using region = new NativeRegion();
+  const { book } = region;
+  book.addNodes(...Array.from({ length: 3 }, (_, at) => sampleNode(at + 2, { datacenter: "filled" })));
+  runJob(book, "api", () => "api");
+  const matching = (pattern: string) => {
+    const detail = `Service.ID matches "${pattern}"`;
+    return orThrow(readSubject(book.store, { topic: "proxies", namespace: "default", name: "api", detail }, "global"));
+  };
+  const usual = matching("^[0-9a-f-]+(api|web)$");
+  expect(JSON.parse(usual.value)).toHaveLength(INSTANCES);
+  const problem = expect.stringContaining("the filter takes too long for so many rows");
+  expect(matching("(?:.*){500}!")).toEqual({ value: "[]", problem, watch: usual.watch });
+});

@@ -1,7 +1,7 @@
 /** The handlers for what the proxies of the native mesh need: certificates, discovery chains and instances. */
 import { permissionDenied } from "#core/acl";
 import { parseBool } from "#core/api";
-import { ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import {
   CALLER_REPORTS_MAX,
   CallerReports,
@@ -27,6 +27,7 @@ function show(topic: MeshTopic, ...tables: TableName[]): Handler {
     const subject = { topic, namespace: request.namespace, name: request.params["name"] ?? "", detail };
     const find = (store: Store): Result<Found> => {
       const read = readSubject(store, subject, ports.region);
+      if (read.ok && read.value.problem) return err("bad_request", read.value.problem, { field: "filter" });
       return read.ok ? ok({ index: store.tableIndex(...tables) || 1, json: read.value.value }) : read;
     };
     return answer({ watch: tables.map(watchKey.table), find }, request, ports);
