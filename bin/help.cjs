@@ -81,10 +81,21 @@ function correct(table, words, nearest) {
   return { typed: words.slice(0, found.length), found };
 }
 
+/** Finds the command that lists things. Some groups call it `list`, and others `status`. */
+function listing(table, [group, verb]) {
+  if (verb !== "list" && verb !== "ls") return undefined;
+  // `alloc status` needs an id.
+  const names = group === "alloc" ? ["job allocs"] : [group + " list", group + " status"];
+  const name = names.find((each) => Object.hasOwn(table.commands, each));
+  return name && { typed: [group, verb], found: [name] };
+}
+
 async function explainUnknown(table, program, words) {
   const { nearest } = await import(path.join(__dirname, "..", "dist", "core/base/mod.js"));
   const isJobFile = words.length === 1 && /\.(hcl|nomad)$/.test(words[0]);
-  const { typed, found } = isJobFile ? { typed: words, found: ["run", ...words] } : correct(table, words, nearest);
+  const { typed, found } = isJobFile
+    ? { typed: words, found: ["run", ...words] }
+    : listing(table, words) || correct(table, words, nearest);
   const advice = found === undefined ? "" : "; did you mean `" + program + " " + found.join(" ") + "`?";
   fs.writeSync(2, "hint: `" + typed.join(" ") + "` is not a command of this version" + advice + "\n");
 }

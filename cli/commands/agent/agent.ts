@@ -77,7 +77,10 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   if (args.length > 0 && context.program !== product.compatibleName)
-    return failUsage(context, `This command takes no arguments: ${args.join(" ")}`);
+    return failUsage(
+      context,
+      `This command takes no arguments: ${args.join(" ")}\nName configuration files and folders with -config.`,
+    );
   const wrongMeta = flags.list("meta").find((pair) => pair.indexOf("=") < 1);
   if (wrongMeta !== undefined)
     return failUsage(context, `-meta ${JSON.stringify(wrongMeta)} must have the form name=value`);

@@ -29,6 +29,8 @@ test.each([
   ["job tag aply", 1, "`job tag aply` is not a command of this version; did you mean `drover job tag apply`?"],
   ["web.hcl", 127, "`web.hcl` is not a command of this version; did you mean `drover run web.hcl`?"],
   ["drain node n1", 127, "`drain node` is not a command of this version; did you mean `drover node drain`?"],
+  ["job list", 1, "`job list` is not a command of this version; did you mean `drover job status`?"],
+  ["var ls", 1, "`var ls` is not a command of this version; did you mean `drover var list`?"],
   ["weather", 127, "`weather` is not a command of this version"],
   ["-address http://x status", 127, "write options after the command, as in `drover job status -short`"],
   ["constructor", 127, "`constructor` is not a command of this version"],
