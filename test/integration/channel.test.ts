@@ -73,6 +73,22 @@ test.each([
   expect((await once(socket, "close"))[0]).toBe(1008);
 });
 
+test("costly messages on many channels do not keep other requests waiting", async () => {
+  const channels = await Promise.all(Array.from({ length: 100 }, connect));
+  const costly = JSON.stringify({ id: 1, long: 2 ** 60, padding: Array.from({ length: 40_000 }, () => ({})) });
+  // The server finds all messages at once when it continues.
+  process.kill(server.agent.pid, "SIGSTOP");
+  for (const { socket } of channels) socket.send(costly);
+  for (const { socket } of channels) socket.ping();
+  process.kill(server.agent.pid, "SIGCONT");
+  let handled = 0;
+  for (const { socket } of channels) socket.once("pong", () => handled++);
+  const countsSeen = new Set<number>();
+  while (handled < channels.length) await server.send("GET", "/v1/regions").then(() => countsSeen.add(handled));
+  expect(countsSeen.size).toBeGreaterThan(3);
+  for (const { socket } of channels) socket.close();
+});
+
 test("a page of another site cannot open a channel", async () => {
   const [error] = (await once(new WebSocket(url(), { origin: "https://evil.example" }), "error")) as [Error];
   expect(error.message).toContain("403");

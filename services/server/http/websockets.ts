@@ -1,6 +1,9 @@
 import { type IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { callerOf } from "#core/api";
+import { Turns } from "#core/base";
+import { PacedSocket } from "./paced-socket.ts";
 import type { Upgrade } from "./reply.ts";
 
 /** The maximum size of a message. It leaves room for 64 KiB of input in Base64. */
@@ -11,6 +14,8 @@ const LINGER_MS = 5000;
 /** Tracks the connections that have asked for a WebSocket, because Node's HTTP server no longer manages them. */
 export class WebSockets {
   readonly #sockets = new Set<Duplex>();
+  /** Limits the time for the input of all WebSockets together, because anybody may open many of them. */
+  readonly #turns = new Turns(setImmediate, { countMax: Infinity, nowMs: () => performance.now() });
 
   /**
    * Takes over a connection. Returns a response object, so that the request can be checked and refused like any other.
@@ -42,11 +47,10 @@ export class WebSockets {
       noServer: true,
       clientTracking: false,
       maxPayload: MESSAGE_BYTES_MAX,
-      // Handle one message in each turn of the event loop. A caller could otherwise stall the server for seconds,
-      // because one turn reads tens of thousands of short messages.
-      allowSynchronousEvents: false,
     });
-    server.handleUpgrade(request, request.socket, Buffer.alloc(0), serve);
+    const caller = callerOf(request.socket);
+    const paced = new PacedSocket(request.socket, (step) => this.#turns.add(step, caller));
+    server.handleUpgrade(request, paced, Buffer.alloc(0), serve);
   }
 
   close(): void {
