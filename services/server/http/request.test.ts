@@ -26,3 +26,11 @@ test("the copies of a request share one parsed body", () => {
   const request = { body, bodyBytes: utf8Encode(body) };
   expect(orThrow(decodeSharedBody(Body, { ...request })).job).toBe(orThrow(decodeSharedBody(Body, request)).job);
 });
+
+test("a request that waits does not keep its parsed body", async () => {
+  const body = '{"Job":{"ID":"a"}}';
+  const request = { body, bodyBytes: utf8Encode(body) };
+  const { job } = orThrow(decodeSharedBody(Body, request));
+  await new Promise(setImmediate);
+  expect(orThrow(decodeSharedBody(Body, request)).job).not.toBe(job);
+});

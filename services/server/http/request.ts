@@ -108,10 +108,14 @@ export function decodeBody<T>(noun: Struct<T>, body: string): Result<T> {
   return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
 }
 
-/** Decodes a body that may be large, and that both the access check and the handler need. It is parsed only once. */
+/**
+ * Decodes a body that may be large, and that both the access check and the handler need. It is parsed only once in a
+ * turn of the event loop. A request that waits does not keep the result, which can be thirty times as large as the body.
+ */
 export function decodeSharedBody<T>(noun: Struct<T>, request: Pick<ApiRequest, "body" | "bodyBytes">): Result<T> {
   const parsed = parsedBodies.get(request.bodyBytes) ?? readBody(request.body);
   parsedBodies.set(request.bodyBytes, parsed);
+  setImmediate(() => parsedBodies.delete(request.bodyBytes));
   return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
 }
 
