@@ -1,8 +1,9 @@
 import { err, ok, type Result } from "#core/base";
 import { type Allocation, assembleAllocation, Job } from "#core/model";
-import { decodeBinary, encodeBinary } from "#core/wire";
+import { encodeBinary } from "#core/wire";
 import { PART_BYTES } from "./methods.ts";
 import type { AllocationPush, PushedAllocation } from "./node-stream.ts";
+import { SharedJobs } from "./shared-jobs.ts";
 
 /** The changes to a node's allocations as the client receives them, each allocation with its job. */
 export interface AllocationChanges {
@@ -129,6 +130,7 @@ function byJob(changed: PushedChanges["changed"]): PushedChanges["changed"] {
 
 /** Joins the messages of a batch, and completes the allocations with their jobs. */
 export class PushReader {
+  readonly #jobs = new SharedJobs();
   #changed: Allocation[] = [];
   #removed: string[] = [];
   #reportChecksums: Map<string, number> | undefined;
@@ -149,7 +151,7 @@ export class PushReader {
     changed,
     removed,
   }: AllocationPush): Result<AllocationChanges | undefined> {
-    const decoded = (jobs ?? []).map((bytes) => decodeBinary(Job, bytes));
+    const decoded = (jobs ?? []).map((bytes) => this.#jobs.decode(bytes));
     for (const pushed of changed ?? []) {
       const job = decoded[pushed.job];
       if (!job?.ok)
