@@ -45,6 +45,7 @@ export {
 export { matchesGlob } from "./glob.ts";
 export { Heap } from "./heap.ts";
 export { isUuid, shortId, UUID_BYTES, uuidBytesFrom, uuidFromBytes, uuidFrom, uuidToBytes } from "./ids.ts";
+export { objectOf, setMember } from "./members.ts";
 export { nearest } from "./nearest.ts";
 export { ownMember } from "./own-member.ts";
 export { pick } from "./pick.ts";

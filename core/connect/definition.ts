@@ -6,7 +6,7 @@ import {
   type UpstreamOption,
 } from "#core/mesh";
 import { connectRoleOf, ConsulProxy, type Service, type Task, type TaskGroup, upstreamPortLabel } from "#core/model";
-import { shortId } from "#core/base";
+import { objectOf, shortId } from "#core/base";
 import { empty } from "#core/schema";
 import { hasOwnNetwork, innerPort, type PortsFrom, proxyPortOf, requiredPort } from "./ports.ts";
 
@@ -93,7 +93,7 @@ function resolved(config: object | null, from: Pick<ConnectFrom, "text">): Sidec
     if (!Array.isArray(value)) return value && typeof value === "object" ? resolved(value, from) : value;
     return value.length === 1 && typeof value[0] === "object" ? valueOf(value[0]) : value.map(valueOf);
   };
-  return Object.fromEntries(Object.entries(config ?? {}).map(([name, value]) => [name, valueOf(value)]));
+  return objectOf(Object.entries(config ?? {}).map(([name, value]) => [name, valueOf(value)]));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { ExactNumber } from "#core/base";
+import { ExactNumber, objectOf } from "#core/base";
 import { formatNumber, type HclNumber, isInteger, toBigInt, toFloat64 } from "./number.ts";
 import { sortedEntries, type Value } from "./value.ts";
 
@@ -40,7 +40,7 @@ export function plainValue(value: Value): Plain {
       return value.items.map(plainValue);
     default: {
       const entries = sortedEntries(value).map(([key, item]) => [key, plainValue(item)] as const);
-      return Object.fromEntries(entries);
+      return objectOf(entries);
     }
   }
 }

@@ -1,3 +1,4 @@
+import { objectOf } from "#core/base";
 import {
   type Attribute,
   attributesOf,
@@ -28,7 +29,7 @@ export function decodeFree(body: Body, scope: Scope, evaluator: Evaluator): Read
   }
   if (body.kind === "native")
     for (const block of body.blocks) append(found, block.type, labelled(block, scope, evaluator));
-  return Object.fromEntries(found);
+  return objectOf(found);
 }
 
 /** Whether a value contains an infinite number, which is what an HCL number too large for a 64-bit float becomes. */

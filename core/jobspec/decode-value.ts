@@ -1,3 +1,4 @@
+import { objectOf } from "#core/base";
 import {
   type Attribute,
   ConversionFault,
@@ -54,7 +55,7 @@ export function decodeTexts(
     const value = decodeValue(expression, spec, scope, evaluator);
     if (value !== undefined) found.push([name, value]);
   }
-  return Object.fromEntries(found);
+  return objectOf(found);
 }
 
 function fieldValue(value: Value, spec: AttributeSpec): unknown {
@@ -105,7 +106,7 @@ function scalar(value: Value): unknown {
 function collection(value: Value, of: FieldType): unknown {
   if ("items" in value) return value.items.map((item) => element(item, of));
   if (!("entries" in value)) return null;
-  return Object.fromEntries([...value.entries].map(([name, item]) => [name, element(item, of)]));
+  return objectOf([...value.entries].map(([name, item]) => [name, element(item, of)]));
 }
 
 function element(value: Value, of: FieldType): unknown {

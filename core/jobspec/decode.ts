@@ -1,3 +1,4 @@
+import { setMember } from "#core/base";
 import {
   type Attribute,
   attributesOf,
@@ -202,10 +203,9 @@ function append(target: Draft, field: string, draft: Draft): void {
   else known.push(draft);
 }
 
-/** Adds a draft to a map. The property is defined, not assigned, because a label may be `__proto__`. */
 function addToMap(target: Draft, field: string, label: string, draft: Draft): void {
   const map = (target[field] ??= {}) as Draft;
-  Object.defineProperty(map, label, { value: draft, enumerable: true, writable: true, configurable: true });
+  setMember<unknown>(map, label, draft);
 }
 
 export function scoped(block: Block, scope: Scope): ScopedBlock {

@@ -24,7 +24,7 @@ import {
   upstreamPortLabel,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { crc32c, utf8Encode } from "#core/base";
+import { crc32c, objectOf, utf8Encode } from "#core/base";
 import { normalisedTask } from "./stored-job.ts";
 
 const SECOND_NS = 1_000_000_000;
@@ -137,7 +137,7 @@ function ingressAddresses(gateway: ConsulGateway): NonNullable<ConsulGatewayProx
   const entries = (gateway.ingress?.listeners ?? []).flatMap((listener) =>
     (listener.services ?? []).map(({ name }) => [name, { address: "0.0.0.0", port: listener.port }] as const),
   );
-  return Object.fromEntries(entries);
+  return objectOf(entries);
 }
 
 function proxyTask(group: TaskGroup, service: Service, name: string, kind: string): Task {

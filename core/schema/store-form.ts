@@ -1,3 +1,4 @@
+import { objectOf } from "#core/base";
 import type { FieldType, Struct } from "./declaration.ts";
 import { zeroOf } from "./zero.ts";
 
@@ -21,9 +22,7 @@ function settledValue(type: FieldType, value: unknown): unknown {
     case "list":
       return (value as readonly unknown[]).map((item) => settledValue(type.of, item));
     case "map":
-      return Object.fromEntries(
-        Object.entries(value as object).map(([key, item]) => [key, settledValue(type.of, item)]),
-      );
+      return objectOf(Object.entries(value as object).map(([key, item]) => [key, settledValue(type.of, item)]));
     case "ref":
       return settled(type.struct(), value);
     default:

@@ -4,7 +4,7 @@
  * length-prefixed bytes), so that a reader can skip fields that it does not know. Absent fields are zero, and absent
  * lists and nullable fields are null.
  */
-import { assert, failure, FailureError, failureOf, ok, type Result, Secret } from "#core/base";
+import { assert, failure, FailureError, failureOf, ok, type Result, Secret, setMember } from "#core/base";
 import { empty, type Field, type FieldType, type Struct } from "#core/schema";
 import { Allowance, type BinaryLimits } from "./allowance.ts";
 import { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";
@@ -302,7 +302,7 @@ function mapCodec(item: Codec): StructCodec {
       const result = keyedObject();
       for (let left = reader.count(); left > 0; left--) {
         const key = reader.text();
-        result[key] = item.read(reader);
+        setMember(result, key, item.read(reader));
       }
       return result;
     },

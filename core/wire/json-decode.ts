@@ -1,4 +1,4 @@
-import { ExactNumber, failure, type Failure, fromBase64, ok, type Result, Secret } from "#core/base";
+import { ExactNumber, failure, type Failure, fromBase64, ok, type Result, Secret, setMember } from "#core/base";
 import { type Field, type FieldType, type Struct, zeroOf } from "#core/schema";
 import { keyedObject } from "./keyed-object.ts";
 import { fieldNameOf, fieldsOf, type Form } from "./names.ts";
@@ -184,7 +184,8 @@ function readMapOf(read: Reader): Reader {
   return (value, path) => {
     if (value === null || typeof value !== "object" || Array.isArray(value)) return refuse(value, path, "an object");
     const result = keyedObject();
-    for (const [key, item] of Object.entries(value)) result[key] = read(item, `${path}[${JSON.stringify(key)}]`);
+    for (const [key, item] of Object.entries(value))
+      setMember(result, key, read(item, `${path}[${JSON.stringify(key)}]`));
     return result;
   };
 }

@@ -1,4 +1,4 @@
-import { err, ExactNumber, ok, type Result } from "#core/base";
+import { err, ExactNumber, ok, type Result, setMember } from "#core/base";
 
 export interface JsonLimits {
   /** Limits how deeply objects and arrays may be nested. */
@@ -149,12 +149,7 @@ class ExactParser {
       this.#space();
       if (!this.#take(":")) throw this.#unexpected("after object key");
       this.#space();
-      Object.defineProperty(result, key, {
-        value: this.#value(depth + 1),
-        enumerable: true,
-        writable: true,
-        configurable: true,
-      });
+      setMember(result, key, this.#value(depth + 1));
       this.#space();
       if (this.#take("}")) return result;
       if (!this.#take(",")) throw this.#unexpected("after object key:value pair");

@@ -1,5 +1,5 @@
 /** Converts jobs to and from plain JSON. Users choose the keys of a job's maps, so no key there may have a meaning. */
-import { ExactNumber } from "#core/base";
+import { ExactNumber, objectOf } from "#core/base";
 import type { Job } from "#core/model";
 
 interface StoredJob extends Omit<Job, "payload"> {
@@ -32,7 +32,5 @@ function replaceLiterals(value: unknown, replace: (found: { readonly literal: un
   if (Array.isArray(value)) return value.map((item) => replaceLiterals(item, replace));
   if (typeof value !== "object" || value === null) return value;
   const substitute = "literal" in value ? replace(value) : undefined;
-  return (
-    substitute ?? Object.fromEntries(Object.entries(value).map(([key, item]) => [key, replaceLiterals(item, replace)]))
-  );
+  return substitute ?? objectOf(Object.entries(value).map(([key, item]) => [key, replaceLiterals(item, replace)]));
 }

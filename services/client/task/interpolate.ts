@@ -1,4 +1,4 @@
-import { ExactNumber, failure, FailureError, ownMember } from "#core/base";
+import { ExactNumber, failure, FailureError, objectOf, ownMember } from "#core/base";
 
 /** The values that `${…}` can refer to: those of the node, and the environment of the task. */
 export interface Scope {
@@ -83,7 +83,5 @@ export function interpolateDeep(value: unknown, scope: Scope): unknown {
   if (typeof value === "string") return interpolate(value, scope);
   if (Array.isArray(value)) return value.map((item) => interpolateDeep(item, scope));
   if (typeof value !== "object" || value === null || value instanceof ExactNumber) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [interpolate(key, scope), interpolateDeep(item, scope)]),
-  );
+  return objectOf(Object.entries(value).map(([key, item]) => [interpolate(key, scope), interpolateDeep(item, scope)]));
 }
