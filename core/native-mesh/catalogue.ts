@@ -3,6 +3,7 @@ import { ANY_SOURCE, coversSource, isHiddenByTrial, MESH_GATEWAY, TRIAL_CHECK } 
 import type { MeshEndpoint, MeshInstance, RegisteredService } from "#core/model";
 import { rowKey, servicesAt, type Store, type WatchKey, watchKey } from "#core/store";
 import type { Entries } from "./entries.ts";
+import type { Selection } from "./instance-filter.ts";
 import { intentionsFor } from "./intentions.ts";
 
 /** A result, with the keys to watch in order to learn that it may have changed. */
@@ -26,7 +27,6 @@ export interface ServedService {
   readonly SNI?: string;
 }
 
-export type Selection = (instances: MeshInstance[]) => Omit<Watched<MeshInstance[]>, "watch">;
 /** The part that an instance plays in the mesh. */
 type Role = MeshEndpoint["kind"] | "outsider";
 

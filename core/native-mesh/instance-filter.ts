@@ -1,7 +1,9 @@
 import { messageWithHint, ok, type Result } from "#core/base";
 import { compileFilter } from "#core/filter";
 import { MeshInstance } from "#core/model";
-import type { Selection } from "./catalogue.ts";
+
+/** Selects instances. `problem` says why there are none, if the filter has failed. */
+export type Selection = (instances: MeshInstance[]) => { readonly value: MeshInstance[]; readonly problem?: string };
 
 /**
  * Compiles the filter of a subset. An empty filter selects all instances. An instance whose values take too long to
