@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
 import type { Job } from "#core/model";
-import { createMissingFolder, readOrSetAside } from "#client/state";
+import { createMissingFolder, readOrSetAside, removeSetAside } from "#client/state";
 import { decodeJob, encodeJob } from "./stored-job.ts";
 
 /** The format versions of the state files for allocations and jobs. In version 1, an allocation contained its job. */
@@ -94,7 +94,10 @@ export class JobFiles {
       this.#stored.delete(key);
       removed.push(...this.#paths(key));
     }
-    for (const path of removed) rmSync(path, { force: true });
+    for (const path of removed) {
+      rmSync(path, { force: true });
+      removeSetAside(path);
+    }
     return removed;
   }
 

@@ -49,7 +49,7 @@ test("a job is stored once for all its allocations, and removed with the last on
   next.remove("second");
   expect(new AllocStore(options).readAll()).toMatchObject({ ok: true, value: [{ allocation: { job } }] });
   next.remove("third");
-  expect(readdirSync(join(folder, "jobs")).filter((name) => !name.endsWith(".unreadable"))).toEqual([]);
+  expect(readdirSync(join(folder, "jobs"))).toEqual([]);
   rmSync(folder, { recursive: true });
 });
 
@@ -119,5 +119,21 @@ test.each([
   const job = { ...jobOf("job", "batch", [{ ...shellTask("main", "true"), config }]), payload: Uint8Array.of(1, 2) };
   new AllocStore(options).writeAllocation(allocationOf("odd", job));
   expect(orThrow(new AllocStore(options).readAll())[0]?.allocation.job).toStrictEqual(job);
+  rmSync(folder, { recursive: true });
+});
+
+test("damaged files are removed with their allocation, or by the next agent if it is gone", () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const store = new AllocStore({ stateDirectory: folder, timers: new ManualTime(), logger: new MemoryLogger() });
+  store.writeAllocation(allocationOf("kept", jobOf("job", "batch", [shellTask("main", "true")])));
+  mkdirSync(join(folder, "hooks"));
+  const filesOf = (id: string) => [`allocs/${id}.progress.json.unreadable`, `hooks/${id}.json.unreadable`];
+  const names = ["kept", "gone"].flatMap(filesOf);
+  const left = () => names.filter((name) => existsSync(join(folder, name)));
+  for (const name of names) writeFileSync(join(folder, name), "");
+  store.readAll();
+  expect(left()).toEqual(filesOf("kept"));
+  store.remove("kept");
+  expect(left()).toEqual([]);
   rmSync(folder, { recursive: true });
 });

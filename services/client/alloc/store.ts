@@ -10,8 +10,11 @@ import {
   overwriteIfItFits,
   readChecked,
   readOrSetAside,
+  removeSetAside,
+  setAsideIn,
   writeChecked,
 } from "#client/state";
+import { HookJournal } from "./hooks/journal.ts";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 import { ProgressSync } from "./progress-sync.ts";
 import { decodeJob } from "./stored-job.ts";
@@ -171,8 +174,10 @@ export class AllocStore {
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, ENDS_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
+      removeSetAside(path);
       this.#settle(path);
     }
+    removeSetAside(HookJournal.pathOf(this.#options.stateDirectory, allocId));
     for (const path of this.#jobs.release(allocId)) this.#settle(path);
   }
 
@@ -232,11 +237,14 @@ export class AllocStore {
     return copy;
   }
 
-  /** Removes the remaining files of allocations that an earlier agent was removing when it was killed. */
+  /** Removes the remaining files of allocations that an earlier agent has lost, or was removing when it was killed. */
   #finishRemovals(allocationNames: ReadonlySet<string>): void {
+    const isGone = (name: string): boolean => !allocationNames.has(name.replace(/\..*/, ALLOCATION_SUFFIX));
+    for (const folder of [this.#directory, HookJournal.folderIn(this.#options.stateDirectory)])
+      for (const name of setAsideIn(folder).filter(isGone)) removeSetAside(join(folder, name));
     for (const name of readdirSync(this.#directory)) {
       const isProgress = name.endsWith(PROGRESS_SUFFIX) || name.endsWith(ENDS_SUFFIX);
-      const isLeft = isProgress && !allocationNames.has(name.replace(/\..*/, ALLOCATION_SUFFIX));
+      const isLeft = isProgress && isGone(name);
       // A `.new` file is an incomplete write of an agent that was killed.
       if (isLeft || name.endsWith(".new")) rmSync(join(this.#directory, name), { force: true });
     }

@@ -1,9 +1,11 @@
 import {
   appendFileSync,
   closeSync,
+  existsSync,
   fsyncSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -12,8 +14,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { rename, rm, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { crc32c, err, type Logger, ok, type Result } from "#core/base";
+
+const SET_ASIDE_SUFFIX = ".unreadable";
 
 /** The versions of a file that this program can read. It refuses newer and older ones. */
 export interface Versions {
@@ -174,10 +178,21 @@ export function readOrSetAside(path: string, versions: Versions, logger: Logger)
   const read = readChecked(path, versions);
   if (read.ok) return ok(read.value?.body);
   if (read.failure.code !== "corrupt") return read;
-  const aside = `${path}.unreadable`;
+  const aside = path + SET_ASIDE_SUFFIX;
   logger.log("error", `${read.failure.message}; the agent continues without it`, { "set aside as": aside });
   renameSync(path, aside);
   return ok(undefined);
+}
+
+/** Removes the damaged version of a file, if there is one. It may be a folder that had taken the place of the file. */
+export function removeSetAside(path: string): void {
+  rmSync(path + SET_ASIDE_SUFFIX, { force: true, recursive: true });
+}
+
+/** Lists the original names of the files that were set aside in a folder. */
+export function setAsideIn(folder: string): string[] {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  return names.filter((name) => name.endsWith(SET_ASIDE_SUFFIX)).map((name) => basename(name, SET_ASIDE_SUFFIX));
 }
 
 function parse(path: string, content: string, versions: Versions): Result<{ version: number; body: unknown }> {

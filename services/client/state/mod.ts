@@ -9,6 +9,8 @@ export {
   overwriteIfItFits,
   readChecked,
   readOrSetAside,
+  removeSetAside,
+  setAsideIn,
   syncFolder,
   writeChecked,
   writeCheckedInBackground,

@@ -34,15 +34,23 @@ export class HookJournal {
     this.#records = records;
   }
 
+  static folderIn(stateDirectory: string): string {
+    return join(stateDirectory, FOLDER);
+  }
+
+  static pathOf(stateDirectory: string, allocId: string): string {
+    return join(stateDirectory, FOLDER, allocId + SUFFIX);
+  }
+
   static open(stateDirectory: string, allocId: string, logger: Logger): Result<HookJournal> {
-    const path = join(stateDirectory, FOLDER, allocId + SUFFIX);
+    const path = HookJournal.pathOf(stateDirectory, allocId);
     const read = existsSync(path) ? readOrSetAside(path, VERSIONS, logger) : ok(undefined);
     return read.ok ? ok(new HookJournal(path, (read.value ?? []) as HookRecord[])) : read;
   }
 
   /** Lists the allocations that have a journal. */
   static allocIds(stateDirectory: string): string[] {
-    const folder = join(stateDirectory, FOLDER);
+    const folder = HookJournal.folderIn(stateDirectory);
     const names = existsSync(folder) ? readdirSync(folder) : [];
     return names.filter((name) => name.endsWith(SUFFIX)).map((name) => name.slice(0, -SUFFIX.length));
   }
