@@ -1,8 +1,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ExactNumber, ok, orThrow } from "#core/base";
+import type { AllocSnapshot } from "#core/runner";
 import { AllocStore } from "#client/alloc";
 import { writeChecked } from "#client/state";
 import { allocationOf, jobOf, ManualTime, MemoryLogger, shellTask } from "#test/clients";
@@ -135,5 +136,18 @@ test("damaged files are removed with their allocation, or by the next agent if i
   expect(left()).toEqual(filesOf("kept"));
   store.remove("kept");
   expect(left()).toEqual([]);
+  rmSync(folder, { recursive: true });
+});
+
+test("the end of a task is synced even if it is not reported", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
+  const timers = new ManualTime();
+  const store = new AllocStore({ stateDirectory: folder, timers, logger: new MemoryLogger() });
+  const sync = vi.spyOn(store, "syncProgress");
+  for (const [id, phase] of Object.entries({ busy: "running", ended: "dead", removed: "dead" }))
+    store.writeProgress(id, { tasks: { main: { phase } } } as unknown as AllocSnapshot);
+  store.remove("removed");
+  await timers.pass(200);
+  expect(sync.mock.calls).toEqual([[["ended"]]]);
   rmSync(folder, { recursive: true });
 });

@@ -24,6 +24,8 @@ const COPY_SUFFIX = ".copy.json";
 const PROGRESS_SUFFIX = ".progress.json";
 const ENDS_SUFFIX = ".ends.json";
 const RETRY_MS = 1_000;
+/** The time for which the ends of tasks are collected, so that they share the syncs of their jobs and folders. */
+const SYNC_AFTER_MS = 200;
 /** The maximum number of records that are appended to a progress file before the file is rewritten. */
 const APPENDS_MAX = 7;
 /** The number of its last events that show whether a task has ended by itself. */
@@ -68,6 +70,8 @@ export class AllocStore {
   readonly #allocations = new Map<string, Allocation>();
   readonly #progress = new Map<string, AllocSnapshot>();
   readonly #sync: ProgressSync;
+  readonly #awaitingSync = new Set<string>();
+  #syncTimer: TimerHandle | undefined;
   #retry: TimerHandle | undefined;
   #isClosed = false;
 
@@ -101,6 +105,7 @@ export class AllocStore {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
     this.#progress.set(allocId, progress);
     this.#writeEnds(allocId, progress);
+    if (this.#endCounts.get(allocId)) this.#syncSoon(allocId);
     if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
     this.#sync.changed(path);
     const left = this.#appendsLeft.get(allocId) ?? 0;
@@ -128,6 +133,20 @@ export class AllocStore {
     const ends: AllocSnapshot = { ...progress, tasks: Object.fromEntries(ended) };
     this.#endCounts.set(allocId, ended.length);
     this.#write(this.#path(allocId, ENDS_SUFFIX), ends);
+  }
+
+  /** An end cannot wait for the sync before its report, because reports are held back while no server answers. */
+  #syncSoon(allocId: string): void {
+    if (this.#isClosed) return;
+    this.#awaitingSync.add(allocId);
+    this.#syncTimer ??= this.#options.timers.after(SYNC_AFTER_MS, () => this.#syncAwaiting());
+  }
+
+  #syncAwaiting(): void {
+    this.#syncTimer?.cancel();
+    this.#syncTimer = undefined;
+    void this.syncProgress([...this.#awaitingSync]);
+    this.#awaitingSync.clear();
   }
 
   /**
@@ -160,6 +179,7 @@ export class AllocStore {
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
+    this.#syncAwaiting();
   }
 
   /**
@@ -171,6 +191,7 @@ export class AllocStore {
     this.#progress.delete(allocId);
     this.#appendsLeft.delete(allocId);
     this.#endCounts.delete(allocId);
+    this.#awaitingSync.delete(allocId);
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX, ENDS_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });

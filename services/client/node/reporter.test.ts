@@ -145,16 +145,3 @@ test("services are sent once, and not lost if the servers refuse the report", as
   await time.pass(5_000);
   expect(services).toEqual([["web"], ["web"], null, []]);
 });
-
-test("an end is synced while an earlier report still waits for servers that are cut off", async () => {
-  const link = { updateAllocations: () => new Promise(() => undefined) } as unknown as ServerLink;
-  const synced = new Set<string>();
-  const syncEnds = (ids: readonly string[]): Promise<void> => Promise.resolve(ids.forEach((id) => void synced.add(id)));
-  const { signal } = new AbortController();
-  const cutOff = new StatusReporter({ link, nodeId: "n", clock: time, timers: time, logger, signal, syncEnds });
-  cutOff.report(report("a", "running"));
-  await time.pass(1_000);
-  cutOff.report(report("a", "complete"));
-  await time.pass(200);
-  expect([...synced]).toEqual(["a"]);
-});

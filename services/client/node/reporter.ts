@@ -32,7 +32,6 @@ export class StatusReporter {
   /** The allocations whose final status the servers have accepted, or have refused for good. */
   readonly #toldEnds = new Set<string>();
   #timer: TimerHandle | undefined;
-  #syncTimer: TimerHandle | undefined;
   #sending: Promise<void> | undefined;
   #onConfirmed: (() => void) | undefined;
   #batchMax = BATCH_MAX;
@@ -51,17 +50,6 @@ export class StatusReporter {
     this.#told.set(id, digest);
     this.#waiting.set(id, { ...update, services: this.#newServices(report) });
     this.#wake(BATCH_MS);
-    if (reportsAnEnd(update)) this.#syncSoon();
-  }
-
-  /** Syncs the waiting ends, because the next batch may be many seconds away if no server answers. */
-  #syncSoon(): void {
-    const { syncEnds, timers } = this.#options;
-    if (!syncEnds) return;
-    this.#syncTimer ??= timers.after(BATCH_MS, () => {
-      this.#syncTimer = undefined;
-      void syncEnds([...this.#waiting.values()].filter(reportsAnEnd).map(({ id }) => id));
-    });
   }
 
   /**
@@ -109,7 +97,6 @@ export class StatusReporter {
   }
 
   stop(): void {
-    this.#syncTimer?.cancel();
     this.#timer?.cancel();
   }
 
