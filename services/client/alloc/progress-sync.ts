@@ -1,6 +1,6 @@
-import { open } from "node:fs/promises";
 import { dirname } from "node:path";
-import { failureOf, type Logger, storageHint, type Timers } from "#core/base";
+import { type Logger, storageHint, type Timers } from "#core/base";
+import { syncInBackground } from "#client/state";
 
 /** The longest time for which a report waits for the disk. */
 const WAIT_MAX_MS = 5_000;
@@ -54,20 +54,10 @@ export class ProgressSync {
 
   /** Returns the first problem, if there is one. A file that fails does not keep the others from being synced. */
   async #syncNow(paths: readonly string[]): Promise<string | undefined> {
-    const problems: (string | undefined)[] = [];
+    const problems: (Error | undefined)[] = [];
     for (let at = 0; at < paths.length; at += FILES_AT_ONCE)
-      problems.push(...(await Promise.all(paths.slice(at, at + FILES_AT_ONCE).map(syncPath))));
-    for (const folder of new Set(paths.map(dirname))) problems.push(await syncPath(folder));
-    return problems.find((problem) => problem !== undefined);
-  }
-}
-
-async function syncPath(path: string): Promise<string | undefined> {
-  try {
-    await using file = await open(path, "r");
-    await file.sync();
-    return undefined;
-  } catch (error) {
-    return failureOf(error).message;
+      problems.push(...(await Promise.all(paths.slice(at, at + FILES_AT_ONCE).map(syncInBackground))));
+    for (const folder of new Set(paths.map(dirname))) problems.push(await syncInBackground(folder));
+    return problems.find((problem) => problem !== undefined)?.message;
   }
 }

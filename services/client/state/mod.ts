@@ -2,6 +2,7 @@
  * Small state files with a version and a checksum. They are replaced atomically, so they remain complete even if the
  * process is killed.
  */
+export { allocationFilesOf, syncInBackground } from "./background-sync.ts";
 export {
   appendChecked,
   createMissingFolder,

@@ -7,6 +7,7 @@ import { assert, err, failureOf, ok, product, type Result } from "#core/base";
 import { watchFolder } from "#client/log";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
+import { EndSync } from "./end-sync.ts";
 import type { Mover } from "./pipe.ts";
 import { findTool, isPrivate, recordedRuns, type SupervisorPlaces } from "./places.ts";
 import {
@@ -58,6 +59,7 @@ export class Supervisor implements RunWatcher {
   readonly #connections = new Set<Socket>();
   readonly #server: Server;
   readonly #tools: RunTools;
+  readonly #ends: EndSync;
   #idleSinceMs = performance.now();
   #unchecked: string[] = [];
   #startsUnderway = 0;
@@ -70,6 +72,7 @@ export class Supervisor implements RunWatcher {
   constructor(places: SupervisorPlaces, mover: Mover | undefined, exit: () => void) {
     this.#places = places;
     this.#exit = exit;
+    this.#ends = new EndSync(places);
     this.#tools = { mkfifo: tool("mkfifo"), sleep: tool("sleep"), mover };
     this.#server = createServer((socket) => this.#accept(socket));
     this.#server.maxConnections = CONNECTIONS_MAX;
@@ -125,6 +128,12 @@ export class Supervisor implements RunWatcher {
   /** The answer to a start reports what has happened until then, because the task of a failed start never ran. */
   exited(run: Run): void {
     if (this.#runs.get(run.status.runId) === run) this.#tell({ event: "exited", status: run.status });
+    this.#ends.ended(run.status.runId);
+    this.#syncEnds();
+  }
+
+  #syncEnds(): void {
+    void this.#ends.advance({ hasAgent: this.#connections.size > 0 });
   }
 
   outputLost(runId: string, bytes: number, cause: string): void {
@@ -159,11 +168,12 @@ export class Supervisor implements RunWatcher {
     if (this.#connections.size === 0 && this.#replacementChecks.some((isReplaced) => isReplaced()))
       return void this.#giveWay();
     this.#checkSome();
+    this.#syncEnds();
     if (!this.#server.listening) void this.#listen();
     if (!this.#isIdentityRecorded) this.#recordIdentity();
     const isIdle = this.#runs.size + this.#starting.size + this.#connections.size === 0;
     if (this.#isUseless()) this.#retire();
-    if (!isIdle) this.#idleSinceMs = performance.now();
+    if (!isIdle || this.#ends.isBusy) this.#idleSinceMs = performance.now();
     else if (performance.now() - this.#idleSinceMs > IDLE_MS) this.#retire();
   }
 
@@ -196,7 +206,10 @@ export class Supervisor implements RunWatcher {
   #accept(socket: Socket): void {
     const reader = new FrameReader();
     this.#connections.add(socket);
-    socket.on("close", () => this.#connections.delete(socket));
+    socket.on("close", () => {
+      this.#connections.delete(socket);
+      this.#syncEnds();
+    });
     socket.on("error", () => socket.destroy());
     socket.on("data", (chunk: Buffer) => {
       const messages = reader.push(chunk);
@@ -296,6 +309,7 @@ export class Supervisor implements RunWatcher {
     if (run.status.exit === undefined) return err("conflict", `run ${runId} has not ended`);
     run.forget();
     this.#runs.delete(runId);
+    this.#ends.released(runId);
     return ok(null);
   }
 
