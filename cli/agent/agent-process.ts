@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Logger, ok, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { AgentLog, type DiagnosisOptions, LogFile } from "#cli/diagnosis";
-import { descriptorWriter, lineWriter, systemClock } from "#cli/platform";
+import { descriptorTarget, systemClock, targetWriter } from "#cli/platform";
 import { AgentTls } from "./agent-tls.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -20,8 +20,8 @@ export function openProcess(options: AgentOptions, readOptions: () => Result<Age
   const [file, tls] = [LogFile.open(options.settings, nowMs), AgentTls.open(options, systemClock)];
   if (!file.ok) return file;
   if (!tls.ok) return tls;
-  const outputs = [descriptorWriter(1, options.logJson)];
-  if (file.value) outputs.push(lineWriter(options.logJson, (line) => file.value?.write(line)));
+  const outputs = [targetWriter(descriptorTarget(1), options.logJson, nowMs)];
+  if (file.value) outputs.push(targetWriter(file.value, options.logJson, nowMs));
   const log = new AgentLog(options.logLevel, outputs, nowMs);
   tls.value?.watchExpiry(log.logger);
   const reload = (): Result<void> => {

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { orThrow, type Result } from "#core/base";
 import type { NodeAnswer } from "#core/rpc";
 import { ManualLeader } from "#test/models";
+import { LogQueue } from "#cli/platform";
 import { AgentLog } from "./agent-log.ts";
 import { type DiagnosisOptions, diagnosisOf } from "./diagnosis.ts";
 import { LogFile } from "./log-file.ts";
@@ -101,9 +102,13 @@ test("the log file is rotated by size and by age, and only the newest files are 
   writeFileSync(join(folder, "drover-notes.log"), "");
   const settings = { log_file: `${folder}/`, log_rotate_bytes: 4, log_rotate_duration: 500, log_rotate_max_files: 2 };
   const file = orThrow(LogFile.open(settings, () => nowMs));
-  for (const line of ["one\n", "two\n", "3\n"]) file?.write(line);
+  const queue = new LogQueue(file as LogFile, () => {});
+  const current = () => readFileSync(join(folder, "drover.log"), "utf8");
+  for (const line of ["one\n", "two\n", "3\n"]) queue.add(line);
+  await expect.poll(current).toBe("3\n");
   nowMs += 500;
-  file?.write("4\n");
+  queue.add("4\n");
+  await expect.poll(current).toBe("4\n");
   const names = readdirSync(folder).toSorted();
   expect(names.map((name) => [name, readFileSync(join(folder, name), "utf8")])).toEqual([
     ["drover-1001.log", "two\n"],

@@ -1,11 +1,9 @@
-import { writeSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { LogFields, Logger, LogLevel } from "#core/base";
+import { LogQueue } from "./log-queue.ts";
+import { descriptorTarget, type LogTarget } from "./log-target.ts";
 
 const levels: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
-
-/** The maximum number of characters that are buffered while the disk is full. Further lines are dropped. */
-const UNWRITTEN_MAX = 1024 * 1024;
 
 export interface LoggerOptions {
   /** Messages below this level are not written. */
@@ -37,7 +35,7 @@ export function reachesLevel(entry: LogEntry, level: LogLevel): boolean {
 }
 
 export function createLogger({ level, json, descriptor, nowMs }: LoggerOptions): Logger {
-  const write = descriptorWriter(descriptor, json);
+  const write = targetWriter(descriptorTarget(descriptor), json, nowMs);
   return loggerOf((entry) => reachesLevel(entry, level) && write(entry), nowMs);
 }
 
@@ -49,25 +47,20 @@ export function loggerOf(write: LogWriter, nowMs: () => number, name = "agent"):
   };
 }
 
-/** Writes to a file descriptor and ignores errors, because a full disk or a closed terminal must not crash the agent. */
-export function descriptorWriter(descriptor: number, json: boolean): LogWriter {
-  if (!json) return lineWriter(false, (line) => writeOrDrop(descriptor, line));
-  const destination = loadPino().destination({ dest: descriptor, sync: true, maxLength: UNWRITTEN_MAX });
-  destination.on("error", () => {});
-  return lineWriter(true, (line) => void destination.write(line));
+/** Writes to a target without ever waiting for it, because a stuck reader or disk must not freeze the process. */
+export function targetWriter(target: LogTarget, json: boolean, nowMs: () => number): LogWriter {
+  const write = lineWriter(json, (line) => queue.add(line));
+  const queue: LogQueue = new LogQueue(target, (count) =>
+    loggerOf(write, nowMs).log("warn", `dropped ${count} lines here, because the log could not be written in time`, {
+      hint: "check the program that reads this log, or the disk that holds it",
+    }),
+  );
+  return write;
 }
 
 /** Formats each entry as a line of text or of JSON, and passes it to `write`. */
 export function lineWriter(json: boolean, write: (line: string) => void): LogWriter {
   return json ? jsonWriter(write) : (entry) => write(textLine(entry));
-}
-
-function writeOrDrop(descriptor: number, line: string): void {
-  try {
-    writeSync(descriptor, line);
-  } catch {
-    // There is no other place to report this.
-  }
 }
 
 function textLine({ timeMs, level, name, message, fields }: LogEntry): string {

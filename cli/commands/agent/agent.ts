@@ -2,6 +2,7 @@ import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import { type Failure, product, type Result } from "#core/base";
 import { type AgentFlags, type AgentOptions, loadConfig, openProcess, resolveOptions, startAgent } from "#cli/agent";
+import { printerAfterLogs } from "#cli/platform";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 const EXIT_STOPPED = 3;
@@ -71,7 +72,7 @@ export const command: Command = {
       help: "The address of a server, if this agent runs only a client. May be given several times.",
     },
   ],
-  run,
+  run: (context) => run({ ...context, io: { ...context.io, err: printerAfterLogs(2) } }),
 };
 
 async function run(context: Context): Promise<number> {
