@@ -1,4 +1,4 @@
-import { Duplex, PassThrough } from "node:stream";
+import { Duplex, Writable } from "node:stream";
 import { isNodeCaller } from "#core/api";
 import type { ByteStream } from "./byte-stream.ts";
 
@@ -29,9 +29,14 @@ export class HttpTunnel {
     const kind = isNodeCaller(stream.remoteAddress) ? "nodes" : "others";
     if (this.#open[kind] >= TUNNELS_MAX) return void stream.end();
     this.#open[kind]++;
-    // The HTTP server writes both strings and bytes. The pass-through stream turns all of them into bytes.
-    const outgoing = new PassThrough();
-    outgoing.pipe(stream);
+    // A write is complete only when the caller has taken it, or the HTTP server's limits on unread answers would not apply.
+    const outgoing = new Writable({
+      write: (bytes: Buffer, _encoding, done) => (stream.writable ? void stream.write(bytes, () => done()) : done()),
+      final(done) {
+        stream.end();
+        done();
+      },
+    });
     // The HTTP server needs the address of the caller, because it limits what each address may use.
     const { remoteAddress } = stream;
     const socket = Object.assign(Duplex.from({ readable: stream, writable: outgoing }), { remoteAddress });
@@ -40,7 +45,9 @@ export class HttpTunnel {
     socket.on("error", () => undefined);
     socket.once("close", () => {
       this.#open[kind]--;
-      stream.end();
+      // An answer that the HTTP server has given up on must not stay in memory.
+      if (outgoing.writableLength >= outgoing.writableHighWaterMark) stream.destroy();
+      else stream.end();
     });
     this.#connected(socket);
     if (this.#open[kind] <= WAITING_TUNNELS_MAX) return;
