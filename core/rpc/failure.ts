@@ -27,6 +27,17 @@ export function toWireFailure({ code, message, field, hint, place }: Failure): W
   return { code, message, field: field ?? "", hint: hint ?? "", place: place ?? null };
 }
 
+/** The maximum length of each text in a server's refusal of a node's request. */
+const REFUSAL_LENGTH_MAX = 500;
+
+/** Like `toWireFailure`, for a failure that may quote the request of a caller who never reads the answer. */
+export function toShortWireFailure(reason: Failure): WireFailure {
+  const { message, field, hint, ...rest } = toWireFailure(reason);
+  const cut = (whole: string): string =>
+    whole.length > REFUSAL_LENGTH_MAX ? `${whole.slice(0, REFUSAL_LENGTH_MAX)}...` : whole;
+  return { ...rest, message: cut(message), field: cut(field), hint: cut(hint) };
+}
+
 /** Reads a failure that another agent sent. An unknown code becomes `internal`, which is shown and not retried. */
 export function fromWireFailure({ code, message, field, hint, place }: WireFailure): Failure {
   const known = failureCodes.find((candidate): candidate is FailureCode => candidate === code) ?? "internal";

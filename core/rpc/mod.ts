@@ -3,7 +3,7 @@
  * reuse a field number; readers skip the numbers that they do not know.
  */
 export { DISK_TRANSFER_MS, DiskRequest, type DiskQuery, HELD_DISKS_MAX, type SendDisk } from "./disk.ts";
-export { fromWireFailure, toWireFailure, WireFailure } from "./failure.ts";
+export { fromWireFailure, toShortWireFailure, toWireFailure, WireFailure } from "./failure.ts";
 export {
   MESSAGE_BYTES_MAX,
   REQUEST_BYTES_MAX,

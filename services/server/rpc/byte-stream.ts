@@ -2,9 +2,11 @@ import { constants, type ServerHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
+import { Backlog } from "./backlog.ts";
 import { closeCall } from "./close-call.ts";
 import { beyond } from "./memory.ts";
-import { framed, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
+import { framed, headOf, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
+import type { TakeTurn } from "./message-turns.ts";
 
 /** The gRPC status codes for success, and for a call that would fail again if it were repeated unchanged. */
 const OK = 0;
@@ -20,6 +22,9 @@ const INCLUDED_BYTES = 4 * 1024;
 /** A message must arrive completely within this time. */
 const MESSAGE_MS = 30_000;
 const STATUS_LENGTH_MAX = 1000;
+/** Longer messages are sent without a copy, which would double the memory that a slow reader occupies. */
+const COPIED_BYTES = 16 * 1024;
+const unlimited: MemoryPort = { take: () => true, release: () => undefined };
 
 type Done = (error?: Error | null) => void;
 
@@ -29,6 +34,11 @@ export interface ByteStreamOptions {
   readonly serverRegions?: readonly string[];
   readonly memory: MemoryPort;
   readonly timers: Timers;
+  /** The quota for input that has to wait. Without it, only the flow control of each stream limits that input. */
+  readonly backlogMemory?: MemoryPort;
+  readonly takeTurn?: TakeTurn;
+  /** `write` returns false once this many messages are unsent. */
+  readonly writableHighWaterMark?: number;
 }
 
 /**
@@ -51,6 +61,13 @@ export class ByteStream extends Duplex {
   #unreadBytes = 0;
   #deadline: TimerHandle | undefined;
   #isReading = true;
+  readonly #backlog: Backlog;
+  #takeTurn: TakeTurn | undefined;
+  #isClosed = false;
+  #isWanted = false;
+  #isAdvancing = false;
+  #awaitsTurn = false;
+  #hasAllInput = false;
   #status = { code: OK, message: "" };
 
   /** Returns undefined if another stream would exceed the caller's memory quota. */
@@ -58,11 +75,11 @@ export class ByteStream extends Duplex {
     return options.memory.take(STREAM_BYTES) ? new ByteStream(call, options) : undefined;
   }
 
-  private constructor(
-    call: ServerHttp2Stream,
-    { remoteAddress, memory, timers, serverRegions = [] }: ByteStreamOptions,
-  ) {
-    super({ objectMode: true, readableHighWaterMark: 1 });
+  private constructor(call: ServerHttp2Stream, options: ByteStreamOptions) {
+    super({ objectMode: true, readableHighWaterMark: 1, writableHighWaterMark: options.writableHighWaterMark });
+    const { remoteAddress, memory, timers, serverRegions = [] } = options;
+    this.#backlog = new Backlog(options.backlogMemory ?? unlimited);
+    this.#takeTurn = options.takeTurn;
     this.remoteAddress = remoteAddress;
     this.serverRegions = serverRegions;
     this.connection = call.session ?? call;
@@ -79,6 +96,8 @@ export class ByteStream extends Duplex {
       .on("error", () => undefined)
       .on("close", () => this.#closed());
     call.pause();
+    this.on("resume", () => this.#advance());
+    this.on("newListener", (event) => event === "readable" && process.nextTick(() => this.#advance()));
   }
 
   /** Ends the stream with an error message for the caller. */
@@ -93,16 +112,24 @@ export class ByteStream extends Duplex {
     this.#call.session?.settings({ initialWindowSize: bytes });
     this.#call.session?.setLocalWindowSize(bytes);
     this.#reader.expectUpTo(bytes);
+    this.#takeTurn = undefined;
   }
 
   override _read(): void {
     this.#releaseRead();
-    this.#call.resume();
+    this.#isWanted = true;
+    // A message that is pushed within `_read` is handled later, and thus outside its turn.
+    if (this.#backlog.nextBytes > 0) process.nextTick(() => this.#advance());
+    else this.#call.resume();
   }
 
   override _write(message: Buffer, _encoding: BufferEncoding, done: Done): void {
     if (this.#call.closed) return done();
-    this.#call.write(framed([message]), () => done());
+    if (message.length <= COPIED_BYTES) return void this.#call.write(framed([message]), () => done());
+    this.#call.cork();
+    this.#call.write(headOf(message.length));
+    this.#call.write(message, () => done());
+    this.#call.uncork();
   }
 
   override _final(done: Done): void {
@@ -117,25 +144,69 @@ export class ByteStream extends Duplex {
 
   /** Node.js also emits `end` when the connection closes. Readers must not take that for the end of the messages. */
   #ended(): void {
-    if (!this.#call.aborted) this.#stopReading();
+    this.#hasAllInput = !this.#call.aborted;
+    this.#advance();
   }
 
   #stopReading(): void {
     if (this.#isReading) this.push(null);
     this.#isReading = false;
+    this.#backlog.clear();
   }
 
   #received(piece: Buffer): void {
     // Discard anything that the caller sends after a refusal.
-    if (!this.#isReading) return;
-    const read = this.#reader.read(piece);
-    if (!read.ok) {
-      this.#stopReading();
-      return this.refuse(read.failure.message);
+    if (!this.#isReading || this.#status.code !== OK || piece.length === 0) return;
+    this.#backlog.add(piece);
+    this.#advance();
+    if (!this.#backlog.keep()) this.#refuseInput("too many messages from this address are waiting to be read");
+    else if (this.#backlog.isFull) this.#call.pause();
+  }
+
+  #refuseInput(reason: string): void {
+    this.#stopReading();
+    this.refuse(reason);
+  }
+
+  get #canRead(): boolean {
+    // An iterator reads without ever resuming the stream.
+    const isHeld = this.isPaused() && this.listenerCount("readable") === 0;
+    return this.#backlog.nextBytes > 0 && this.#isWanted && !isHeld && !this.destroyed;
+  }
+
+  /** Reads the backlog for as long as messages are wanted and this turn of the event loop has room for them. */
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    while (this.#canRead && !this.#awaitsTurn) {
+      const { missingBytes, announcedBytes } = this.#reader;
+      if (!this.#takeTurn || this.#backlog.nextBytes < missingBytes) this.#readPart();
+      else {
+        this.#awaitsTurn = true;
+        this.#takeTurn(announcedBytes, () => this.#useTurn());
+      }
     }
+    this.#isAdvancing = false;
+    if (this.#backlog.nextBytes > 0) return;
+    if (this.#hasAllInput) this.#stopReading();
+    else this.#call.resume();
+  }
+
+  #useTurn(): void {
+    if (this.#isClosed) return this.#shared.release(STREAM_BYTES);
+    if (this.#canRead) this.#readPart();
+    this.#awaitsTurn = false;
+    this.#advance();
+  }
+
+  /** Reads no further than the end of the next head or message. */
+  #readPart(): void {
+    const read = this.#reader.read(this.#backlog.take(this.#reader.missingBytes));
+    if (!read.ok) return this.#refuseInput(read.failure.message);
     for (const message of read.value) {
       this.#unreadBytes += sizeOf(message);
-      if (!this.push(message)) this.#call.pause();
+      this.#isWanted = false;
+      this.push(message);
     }
     this.#updateDeadline(read.value.length > 0);
   }
@@ -143,10 +214,10 @@ export class ByteStream extends Duplex {
   /** Sets a deadline for an incomplete message, so that a caller cannot occupy memory forever by never finishing it. */
   #updateDeadline(isNewMessage: boolean): void {
     if (isNewMessage || !this.#reader.isWaiting) this.#cancelDeadline();
-    if (!this.#reader.isWaiting) return;
+    if (!this.#reader.isWaiting || this.#backlog.nextBytes > 0) return;
     this.#deadline ??= this.#timers.after(MESSAGE_MS, () => {
       // Extend the deadline while backpressure blocks the caller, as it does when output is piped into `less`.
-      if (this.#call.isPaused()) this.#updateDeadline(true);
+      if (this.#backlog.nextBytes > 0) this.#updateDeadline(true);
       else this.#call.close(constants.NGHTTP2_CANCEL);
     });
   }
@@ -170,9 +241,12 @@ export class ByteStream extends Duplex {
 
   #closed(): void {
     this.#cancelDeadline();
+    this.#backlog.clear();
     this.#reader.close();
     this.#releaseRead();
-    this.#shared.release(STREAM_BYTES);
+    // The queue for turns keeps a closed stream in memory.
+    this.#isClosed = true;
+    if (!this.#awaitsTurn) this.#shared.release(STREAM_BYTES);
     this.emit("cancelled");
     this.destroy();
   }

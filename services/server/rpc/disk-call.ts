@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { failureOf, orThrow, type Timers } from "#core/base";
-import { CallUp, decodeDiskRequest, DISK_TRANSFER_MS, toWireFailure } from "#core/rpc";
+import { CallUp, decodeDiskRequest, DISK_TRANSFER_MS, toShortWireFailure } from "#core/rpc";
 import { empty } from "#core/schema";
 import { encodeBinary } from "#core/wire";
 import type { DiskRelay } from "#server/nodes";
@@ -20,7 +20,7 @@ export async function answerDiskCall(stream: ByteStream, relay: DiskRelay, timer
     for await (const { file, offset, data = null, fileEvent = "" } of relay.answer(request, signal))
       if (!send({ frame: { file, offset, data, fileEvent } })) await once(stream, "drain", { signal });
   } catch (error) {
-    if (stream.writable) send({ failure: toWireFailure(failureOf(error)) });
+    if (stream.writable) send({ failure: toShortWireFailure(failureOf(error)) });
   }
   deadline.cancel();
   stream.end();

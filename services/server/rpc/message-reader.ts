@@ -40,6 +40,16 @@ export class MessageReader {
     return this.#headLength > 0;
   }
 
+  /** The length of the message that is arriving, or 0 until its head is complete. */
+  get announcedBytes(): number {
+    return this.#headLength < HEAD_BYTES ? 0 : this.#head.readUInt32BE(1);
+  }
+
+  /** The number of bytes that complete the head or, after the head, the message. */
+  get missingBytes(): number {
+    return HEAD_BYTES - this.#headLength + this.announcedBytes - this.#length;
+  }
+
   /** Allocates messages of up to `bytes` at once from now on, which saves copies. Use it only for a trusted caller. */
   expectUpTo(bytes: number): void {
     this.#firstBytes = bytes;
@@ -138,7 +148,7 @@ function writeHead(length: number, target: Buffer, at: number): void {
 }
 
 /** Returns the memory that a message takes. */
-export function sizeOf(message: Buffer): number {
+export function sizeOf(message: Uint8Array): number {
   return message.length + OVERHEAD_BYTES;
 }
 

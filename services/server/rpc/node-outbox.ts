@@ -2,6 +2,7 @@ import type { Writable } from "node:stream";
 import { NodeDown } from "#core/rpc";
 import { empty } from "#core/schema";
 import { encodeBinary, encodeShortLived } from "#core/wire";
+import { sizeOf } from "./message-reader.ts";
 
 /** Longer messages are sent in pieces, and the node is asked for a receipt whenever this much has been sent. */
 const PIECE_BYTES = 32 * 1024;
@@ -13,6 +14,8 @@ const UNSENT_MAX = 512;
 const QUEUED_MAX = 4096;
 /** If more is waiting when the next batch is due, the node is too slow. The batch that is being sent does not count. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+/** While answers of this size are unsent, no further requests are read. */
+const UNSENT_ANSWER_BYTES_MAX = 4 * 1024;
 
 interface Queued {
   readonly messages: Uint8Array[];
@@ -32,20 +35,32 @@ export class NodeOutbox {
   #queue: Queued[] = [];
   #queuedBytes = 0;
   #unsentBytes = 0;
+  #unsentAnswerBytes = 0;
+  readonly #answerSent: () => void;
   /** The length of the part of the first queued message that has been sent. */
   #offset = 0;
   #bytesSinceReceipt = 0;
   #missingReceipts = 0;
   #isClosed = false;
 
-  constructor(stream: Writable, tooSlow: () => void) {
+  constructor(stream: Writable, tooSlow: () => void, answerSent: () => void = () => undefined) {
+    this.#answerSent = answerSent;
     this.#stream = stream;
     this.#tooSlow = tooSlow;
   }
 
+  /** Answers that wait behind allocations do not count, because a node on a slow network must still be heard. */
+  get hasUnreadAnswers(): boolean {
+    return this.#unsentAnswerBytes > UNSENT_ANSWER_BYTES_MAX && !this.hasUnsentList;
+  }
+
+  get hasUnsentList(): boolean {
+    return this.#unsentBytes - this.#unsentAnswerBytes >= PIECE_BYTES;
+  }
+
   /** Sends a message ahead of the queued ones. */
   sendNow(down: Partial<NodeDown>): void {
-    this.#write(this.#encode(down));
+    this.#write(this.#encode(down), down.callId !== undefined);
   }
 
   sendInOrder(downs: readonly Partial<NodeDown>[]): void {
@@ -106,12 +121,17 @@ export class NodeOutbox {
     return (isIdle ? encodeShortLived : encodeBinary)(NodeDown, empty(NodeDown, down));
   }
 
-  #write(bytes: Uint8Array): void {
+  #write(bytes: Uint8Array, isAnswer = false): void {
     if (this.#isClosed) return;
     if (this.#stream.writableLength >= UNSENT_MAX) return this.#tooSlow();
-    this.#unsentBytes += bytes.length;
+    const size = sizeOf(bytes);
+    this.#unsentBytes += size;
+    if (isAnswer) this.#unsentAnswerBytes += size;
     this.#stream.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), () => {
-      this.#unsentBytes -= bytes.length;
+      this.#unsentBytes -= size;
+      if (!isAnswer) return;
+      this.#unsentAnswerBytes -= size;
+      this.#answerSent();
     });
   }
 }

@@ -2,7 +2,7 @@ import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { type Logger, ok, Prng, Secret } from "#core/base";
 import { AllocationReport, Node, NodeResources } from "#core/model";
-import { CallUp, NODE_STREAM_VERSION, NodeDown, NodeUp, PushedAllocation } from "#core/rpc";
+import { CallUp, NODE_STREAM_VERSION, NodeDown, NodeUp, OpenRequest, PushedAllocation } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { ManualTime, MemoryLogger } from "#test/clients";
@@ -206,4 +206,12 @@ test.each<Partial<NodeUp>>([
   const { wire } = serve({});
   wire.call(1, up);
   await expect.poll(() => wire.refusal).toMatch(/too many objects/);
+});
+
+test("a stream that is ended does not keep large messages that the node has not read", () => {
+  const { wire, stream } = serve({});
+  wire.isReading = false;
+  stream.ask(empty(OpenRequest, { requestId: "x".repeat(100_000) }));
+  stream.end(ok(undefined));
+  expect(wire.destroyed).toBe(true);
 });

@@ -8,7 +8,7 @@ import {
   type NodeUp,
   type OpenRequest,
   splitPush,
-  toWireFailure,
+  toShortWireFailure,
 } from "#core/rpc";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
@@ -61,7 +61,11 @@ export class NodeStream {
     proven: (nodeId: string, stream: NodeStream) => Disposable,
   ) {
     this.#stream = stream;
-    this.#outbox = new NodeOutbox(stream, () => this.end(UNREAD));
+    this.#outbox = new NodeOutbox(
+      stream,
+      () => this.end(UNREAD),
+      () => this.#regulate(),
+    );
     this.#options = options;
     this.#proven = proven;
   }
@@ -99,6 +103,8 @@ export class NodeStream {
     this.#release();
     if (reason.ok) this.#stream.end();
     else this.#stream.refuse(reason.failure.message);
+    // A node could otherwise leave a copy of its allocations behind on every stream that it replaces.
+    if (this.#outbox.hasUnsentList) this.#stream.destroy();
   }
 
   #release(): void {
@@ -115,13 +121,20 @@ export class NodeStream {
     this.#registration = undefined;
   }
 
+  #regulate(): void {
+    if (this.#callsAtOnce >= CALLS_AT_ONCE_MAX || this.#outbox.hasUnreadAnswers) this.#stream.pause();
+    else this.#stream.resume();
+  }
+
   #read(bytes: Buffer): void {
+    if (this.#hasEnded) return;
     const read = decodeNodeUp(bytes);
     if (!read.ok) return this.end(read);
     if (read.value.isReceipt) return this.#outbox.receiptArrived();
     const { memory } = this.#stream;
     if (!memory.take(bytes.length)) return this.end(err("too_many", "too many requests from this address are waiting"));
-    if (++this.#callsAtOnce >= CALLS_AT_ONCE_MAX) this.#stream.pause();
+    this.#callsAtOnce++;
+    this.#regulate();
     void this.#answer(read.value)
       .catch((error: unknown) => this.#explain(error))
       .then((answer) => {
@@ -129,7 +142,8 @@ export class NodeStream {
         const down = { callId: read.value.callId, ...answer };
         if (isAnsweredInOrder(read.value)) this.#outbox.sendInOrder([down]);
         else this.#outbox.sendNow(down);
-        if (this.#callsAtOnce-- === CALLS_AT_ONCE_MAX) this.#stream.resume();
+        this.#callsAtOnce--;
+        this.#regulate();
       });
   }
 
@@ -139,24 +153,24 @@ export class NodeStream {
     this.#options.logger.log("error", `a call from a node failed: ${reason.message}`, {
       stack: (reason.cause as Error | undefined)?.stack,
     });
-    return { failure: toWireFailure(failure("internal", "internal error: see the server's log")) };
+    return { failure: toShortWireFailure(failure("internal", "internal error: see the server's log")) };
   }
 
   async #answer(up: NodeUp): Promise<Partial<NodeDown>> {
     const turn = up.heartbeat && this.#options.heartbeatTurn?.();
     if (turn) await turn;
     const refused = mismatchOf(up, this.#options.region);
-    if (refused) return { failure: toWireFailure(refused) };
+    if (refused) return { failure: toShortWireFailure(refused) };
     const claimed = up.heartbeat ? undefined : await this.#claimNode(up);
-    if (claimed?.ok === false) return { failure: toWireFailure(claimed.failure), isNodeTaken: true };
+    if (claimed?.ok === false) return { failure: toShortWireFailure(claimed.failure), isNodeTaken: true };
     // A call that has waited for the claim must not overwrite what the agent has since sent on a newer stream.
     if (claimed && this.#hasEnded) return {};
     if (up.sign) {
       const token = await this.#options.identities.sign(up.sign);
-      return token.ok ? { token: token.value } : { failure: toWireFailure(token.failure) };
+      return token.ok ? { token: token.value } : { failure: toShortWireFailure(token.failure) };
     }
     const done = await this.#do(up);
-    if (!done.ok) return { failure: toWireFailure(done.failure) };
+    if (!done.ok) return { failure: toShortWireFailure(done.failure) };
     if (done.value === undefined) return {};
     const { heartbeatTtlMs, known = null, isPending = false } = done.value;
     return { lease: { heartbeatTtlMs, known, isPending, servers: this.#options.servers?.() ?? null } };
@@ -227,7 +241,7 @@ export function mismatchOf({ version, region }: NodeUp, own: string): Failure | 
     );
   if (region !== own)
     return refusal(
-      `the client belongs to region ${JSON.stringify(region)}, and this server to ${JSON.stringify(own)}`,
+      `the client belongs to region ${JSON.stringify(region.slice(0, 128))}, and this server to ${JSON.stringify(own)}`,
       "set the same region in both configurations, or name servers of the client's region",
     );
   return undefined;

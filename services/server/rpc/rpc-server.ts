@@ -6,6 +6,7 @@ import { methods, OWN_REQUESTS_HEADER, SHARE_HEADER } from "#core/rpc";
 import { ByteStream } from "./byte-stream.ts";
 import { closeCall } from "./close-call.ts";
 import { RpcMemory } from "./memory.ts";
+import { MessageTurns } from "./message-turns.ts";
 
 /** A connection that was silent for a whole interval gets a ping. If the other side does not answer, all its streams end. */
 const KEEPALIVE_INTERVAL_MS = 10_000;
@@ -53,6 +54,10 @@ export class RpcServer {
   readonly #memory = new RpcMemory();
   /** Servers have a separate memory quota, so that Raft keeps working when the nodes have used up theirs. */
   readonly #peerMemory = new RpcMemory();
+  /** Input that waits has its own quota too, so that a flood leaves room for new streams and their requests. */
+  readonly #backlogMemory = new RpcMemory();
+  readonly #turns = new MessageTurns();
+  readonly #peerTurns = new MessageTurns();
   readonly #http2: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();
 
@@ -109,6 +114,13 @@ export class RpcServer {
     // The servers of other regions may use only the method `peer`, whose handshake limits them further.
     const isOwnAgent = tls?.isOwnAgent(session.socket) ?? true;
     const peerMemory = tls && serverRegions.length === 0 ? nodeMemory : this.#peerMemory.connection(remoteAddress);
+    const peerLimits = { memory: peerMemory, takeTurn: this.#peerTurns.connection() };
+    const nodeLimits = {
+      memory: nodeMemory,
+      takeTurn: this.#turns.connection(),
+      backlogMemory: this.#backlogMemory.connection(remoteAddress),
+      writableHighWaterMark: 2,
+    };
     this.#sessions.add(session);
     session.once("close", () => this.#sessions.delete(session));
     keepAlive(session, timers);
@@ -117,10 +129,10 @@ export class RpcServer {
       call.on("error", () => undefined);
       if (method === undefined || (method !== "peer" && !isOwnAgent))
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
-      const memory = method === "peer" ? peerMemory : nodeMemory;
+      const limits = method === "peer" ? peerLimits : nodeLimits;
       const share = OWN_REQUESTS_HEADER in headers ? "node" : headers[SHARE_HEADER];
       const caller = method === "http" ? callerInShare(remoteAddress, share) : remoteAddress;
-      const stream = ByteStream.accept(call, { remoteAddress: caller, memory, timers, serverRegions });
+      const stream = ByteStream.accept(call, { remoteAddress: caller, ...limits, timers, serverRegions });
       if (stream === undefined) return closeCall(call, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
     });
