@@ -1,4 +1,4 @@
-import { type Failure, type FailureCode, failure, failureCodes } from "#core/base";
+import { type Failure, failure, type FailureCode, failureCodes, withEllipsis } from "#core/base";
 import { int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
 
 const wirePlaceFields = { file: text(1), line: int(2), column: int(3) };
@@ -33,8 +33,7 @@ const REFUSAL_LENGTH_MAX = 500;
 /** Like `toWireFailure`, for a failure that may quote the request of a caller who never reads the answer. */
 export function toShortWireFailure(reason: Failure): WireFailure {
   const { message, field, hint, ...rest } = toWireFailure(reason);
-  const cut = (whole: string): string =>
-    whole.length > REFUSAL_LENGTH_MAX ? `${whole.slice(0, REFUSAL_LENGTH_MAX)}...` : whole;
+  const cut = (whole: string): string => withEllipsis(whole, REFUSAL_LENGTH_MAX);
   return { ...rest, message: cut(message), field: cut(field), hint: cut(hint) };
 }
 
