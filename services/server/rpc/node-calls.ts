@@ -1,6 +1,14 @@
 import { setMaxListeners } from "node:events";
 import { err, failure, FailureError, ok, orThrow, type Random, type Result, type Timers, uuidFrom } from "#core/base";
-import { CommandInput, decodeCallUp, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
+import {
+  COMMAND_INPUTS_MAX,
+  CommandInput,
+  decodeCallUp,
+  type FileFrame,
+  fromWireFailure,
+  type NodeAnswer,
+  OpenRequest,
+} from "#core/rpc";
 import { empty } from "#core/schema";
 import { encodeBinary } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
@@ -112,7 +120,9 @@ function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
   signal.addEventListener("abort", cancel, { once: true });
   stream.once("close", () => signal.removeEventListener("abort", cancel));
   const send = (input: CommandInput): void => {
-    if (stream.writable) stream.write(Buffer.from(encodeBinary(CommandInput, input)));
+    // A node could confirm input without reading it, which would then pile up here.
+    if (stream.writableLength > 2 * COMMAND_INPUTS_MAX) cancel();
+    else if (stream.writable) stream.write(Buffer.from(encodeBinary(CommandInput, input)));
   };
   return { frames: framesOf(stream, signal), send };
 }
