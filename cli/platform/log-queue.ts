@@ -45,9 +45,11 @@ export class LogQueue {
     this.#reportDropped = reportDropped;
   }
 
-  add(line: string): void {
+  /** Errors have a reserve, so that a burst of other lines cannot hide why a process has failed. */
+  add(line: string, isError = false): void {
+    const fitsReserve = isError && this.#bytes < 2 * UNWRITTEN_BYTES_MAX;
     // Lines are dropped until the queue is empty, so that there is one gap, and the warning stands in its place.
-    if (this.#dropped > 0 || this.#bytes >= UNWRITTEN_BYTES_MAX) this.#dropped++;
+    if (!fitsReserve && (this.#dropped > 0 || this.#bytes >= UNWRITTEN_BYTES_MAX)) this.#dropped++;
     else {
       // `Buffer.from` would return a slice of a shared block, and keep all of that block in memory.
       const bytes = Buffer.alloc(Buffer.byteLength(line), line);

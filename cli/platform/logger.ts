@@ -50,12 +50,13 @@ export function loggerOf(write: LogWriter, nowMs: () => number, name = "agent"):
 /** Writes to a target without ever waiting for it, because a stuck reader or disk must not freeze the process. */
 export function targetWriter(target: LogTarget, json: boolean, nowMs: () => number): LogWriter {
   const write = lineWriter(json, (line) => queue.add(line));
+  const writeError = lineWriter(json, (line) => queue.add(line, true));
   const queue: LogQueue = new LogQueue(target, (count) =>
     loggerOf(write, nowMs).log("warn", `dropped ${count} lines here, because the log could not be written in time`, {
       hint: "check the program that reads this log, or the disk that holds it",
     }),
   );
-  return write;
+  return (entry) => (entry.level === "error" ? writeError(entry) : write(entry));
 }
 
 /** Formats each entry as a line of text or of JSON, and passes it to `write`. */

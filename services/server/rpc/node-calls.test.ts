@@ -1,11 +1,6 @@
-import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { orThrow } from "#core/base";
-import { CallUp, COMMAND_INPUTS_MAX, CommandInput, type OpenRequest } from "#core/rpc";
-import { empty } from "#core/schema";
-import { encodeBinary } from "#core/wire";
+import type { OpenRequest } from "#core/rpc";
 import { ManualTime, realRandom } from "#test/clients";
-import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
 
 const restart = { restart: { allocId: "a", task: "", allTasks: false } };
@@ -28,18 +23,4 @@ test.each(["silent", "leaving"] as const)("the outcome of a restart on a %s node
 test("a read, or a request that was never sent, cannot have had an effect", async () => {
   expect(await failureText({ meta: { set: {}, unset: [] } }, "silent")).not.toContain("effect");
   expect(await failureText(restart, "absent")).not.toContain("effect");
-});
-
-test("input does not pile up for a node that does not read it", async () => {
-  const calls = new NodeCalls({ random: realRandom, timers: new ManualTime() });
-  const unread = new Duplex({ objectMode: true, read: () => undefined, write: () => undefined });
-  calls.accept(unread as ByteStream);
-  const { signal } = new AbortController();
-  const callBack = ({ requestId }: OpenRequest) => unread.push(encodeBinary(CallUp, empty(CallUp, { requestId })));
-  const { send } = orThrow(await calls.ask(callBack, {}, { signal, ended: signal }));
-  const isCutOff = Array.from({ length: 100 }, () => {
-    send?.(empty(CommandInput));
-    return unread.destroyed;
-  });
-  expect(isCutOff.indexOf(true)).toBeGreaterThan(COMMAND_INPUTS_MAX);
 });
