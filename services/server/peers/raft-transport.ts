@@ -41,6 +41,7 @@ export class RaftTransport {
     for (const service of [MESSAGES, SNAPSHOTS])
       ports.peers.serve(service, (stream, { id }) => {
         stream.widenWindow(WINDOW_BYTES);
+        stream.skipTurns();
         stream.on("data", (frame: Buffer) => this.#received(frame, id));
         if (service === MESSAGES) this.#watch(stream, id);
       });

@@ -10,6 +10,8 @@ const AFTER_PAUSE_BYTES = 96 * 1024;
 /** The bytes of a stream that have arrived and are not divided into messages yet. */
 export class Backlog {
   readonly #memory: MemoryPort;
+  /** If this is set, only the flow control of the stream limits the backlog. */
+  isExempt = false;
   #pieces: Buffer[] = [];
   #offset = 0;
   #bytes = 0;
@@ -43,6 +45,7 @@ export class Backlog {
     const copy = Buffer.allocUnsafeSlow(last.length);
     last.copy(copy);
     this.#pieces.push(copy);
+    if (this.isExempt) return true;
     const more = Math.max(0, this.#bytes + (this.isFull ? AFTER_PAUSE_BYTES : 0) - this.#chargedBytes);
     if (!this.#memory.take(more)) return false;
     this.#chargedBytes += more;

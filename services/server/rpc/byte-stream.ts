@@ -112,7 +112,21 @@ export class ByteStream extends Duplex {
     this.#call.session?.settings({ initialWindowSize: bytes });
     this.#call.session?.setLocalWindowSize(bytes);
     this.#reader.expectUpTo(bytes);
+  }
+
+  /** Reads the messages of a trusted caller as soon as they arrive, however busy the server is. */
+  skipTurns(): void {
     this.#takeTurn = undefined;
+  }
+
+  /** Lets input wait without a quota. The caller must limit the number of such streams. */
+  exemptBacklog(): void {
+    this.#backlog.isExempt = true;
+  }
+
+  /** The reason why this side has ended the stream, if it has. Its input is then incomplete. */
+  get refusal(): string | undefined {
+    return this.#status.code === OK ? undefined : this.#status.message;
   }
 
   override _read(): void {

@@ -4,13 +4,14 @@ import type { Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { orThrow, Prng } from "#core/base";
-import { methods, NodeUp } from "#core/rpc";
+import { CallUp, COMMAND_INPUTS_MAX, CommandInput, methods, NodeUp } from "#core/rpc";
 import { empty } from "#core/schema";
 import { encodeBinary } from "#core/wire";
 import { MemoryLogger, realTimers } from "#test/clients";
 import type { ByteStream } from "./byte-stream.ts";
 import { HttpTunnel } from "./http-tunnel.ts";
 import { framed } from "./message-reader.ts";
+import { NodeCalls } from "./node-calls.ts";
 import { NodeStreams } from "./node-streams.ts";
 import { RpcServer } from "./rpc-server.ts";
 
@@ -98,4 +99,48 @@ test("a flood of messages is spread over many turns of the event loop, and none 
   }
   expect(count).toBe(30_000);
   expect(most).toBeLessThanOrEqual(2048);
+});
+
+function callUp(up: Partial<CallUp>): Buffer {
+  return framed([encodeBinary(CallUp, empty(CallUp, up))]);
+}
+
+/** Makes a call the answer to a request of the server. */
+async function answerOn([call, stream]: [ClientHttp2Stream, ByteStream]) {
+  const calls = new NodeCalls({ random: new Prng(1), timers: realTimers });
+  const { signal } = new AbortController();
+  calls.accept(stream);
+  const asked = calls.ask(({ requestId }) => call.write(callUp({ requestId })), {}, { signal, ended: signal });
+  return { ...orThrow(await asked), call, stream };
+}
+
+async function countOf(frames: AsyncIterable<unknown>): Promise<number> {
+  let count = 0;
+  for await (const _ of frames) count++;
+  return count;
+}
+
+test("all answers that a node may give at once can wait for slow readers", async () => {
+  const open = await connection();
+  const answers = [];
+  while (answers.length < 320) answers.push(await answerOn(await open()));
+  const frame = callUp({ frame: { file: "", offset: 0, fileEvent: "", data: new Uint8Array(40_000) } });
+  await Promise.all(answers.map(({ call }) => once(call.end(Buffer.concat([frame, frame])), "finish")));
+  await passTurns();
+  for (const { frames } of answers) expect(await countOf(frames)).toBe(2);
+});
+
+test("an answer that the server cuts off does not look complete", async () => {
+  const { call, frames } = await answerOn(await (await connection())());
+  call.write(Buffer.from([0, 255, 255, 255, 255]));
+  await expect(countOf(frames)).rejects.toThrow("cut off");
+});
+
+test("the input of a command does not pile up for a node that does not read it", async () => {
+  const { send, stream } = await answerOn(await (await connection(0))());
+  const isCutOff = Array.from({ length: 100 }, () => {
+    send?.(empty(CommandInput));
+    return stream.destroyed;
+  });
+  expect(isCutOff.indexOf(true)).toBeGreaterThan(COMMAND_INPUTS_MAX);
 });

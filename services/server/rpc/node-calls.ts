@@ -116,6 +116,8 @@ function evidenceOf({ restart, signal, pause, exec, meta }: Partial<OpenRequest>
  * output would otherwise run forever.
  */
 function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
+  // Each answer has an HTTP request, and those are limited. With a quota, slow readers would cut off all others.
+  stream.exemptBacklog();
   const cancel = (): void => void stream.destroy();
   signal.addEventListener("abort", cancel, { once: true });
   stream.once("close", () => signal.removeEventListener("abort", cancel));
@@ -135,6 +137,8 @@ async function* framesOf(stream: ByteStream, signal: AbortSignal): AsyncGenerato
       if (message.failure) throw new FailureError(fromWireFailure(message.failure));
       if (message.frame) yield message.frame;
     }
+    if (stream.refusal)
+      throw new FailureError(failure("unavailable", `the node's answer was cut off: ${stream.refusal}`));
   } catch (error) {
     if (error instanceof FailureError) throw error;
     if (!signal.aborted) throw new FailureError(failure("unavailable", "the connection to the node broke"));

@@ -145,6 +145,7 @@ export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> 
   readonly memory = { take: () => true, release: () => undefined };
   readonly serverRegions = [];
   readonly connection = {};
+  readonly refusal = undefined;
   remoteAddress = "";
   readonly #network: Network;
   readonly #outgoing: Segment[] = [];
@@ -176,6 +177,10 @@ export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> 
   }
 
   widenWindow(): void {}
+
+  skipTurns(): void {}
+
+  exemptBacklog(): void {}
 
   cancel(): void {
     this.destroy();
