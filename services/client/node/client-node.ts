@@ -147,7 +147,7 @@ export class ClientNode {
       random,
       logger,
       signal,
-      onReached: () => void this.#contact.reached(),
+      onReached: (agoMs) => void this.#contact.reached(agoMs),
       silenceLimitMs: () => this.#contact.limitMs,
       onRegistered: () => this.#registered(),
     });

@@ -92,3 +92,21 @@ test("an answer that a blocked agent reads after the limit has expired does not 
   await contact.reached();
   expect(runner.giveUp).toHaveBeenCalledOnce();
 });
+
+test("the timeout counts from the latest contact, and not from the time at which the agent learns of it", async () => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), "drover-contact-"));
+  onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
+  const time = new ManualTime();
+  const giveUp = (): void => void (runner.isWanted = false);
+  const runner = { allocation: { name: "web" }, stopWithoutServerNs: 80e9, isWanted: true, giveUp };
+  const options = { stateDirectory, timers: time, logger: new MemoryLogger(), uptimeMs: () => time.monotonicMs() };
+  const contact = orThrow(ServerContact.open({ ...options, boot: "a", deadlines }));
+  contact.watch({ all: [runner as unknown as AllocRunner] });
+  await time.pass(60_000);
+  await contact.reached(50_000);
+  await contact.reached(500_000);
+  await time.pass(29_000);
+  expect(runner.isWanted).toBe(true);
+  await time.pass(1_000);
+  expect(runner.isWanted).toBe(false);
+});

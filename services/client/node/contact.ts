@@ -90,10 +90,10 @@ export class ServerContact {
    * otherwise stop the heartbeats. If it is not stored, the next agent reads an earlier contact, and stops the tasks too
    * early rather than too late.
    */
-  async reached(): Promise<void> {
+  async reached(agoMs = 0): Promise<void> {
     // An agent that was blocked may read an old answer before its timer fires. That must not undo an expired limit.
     if (this.#options.uptimeMs() >= this.#dueMs) this.check();
-    this.#lastMs = this.#options.uptimeMs();
+    this.#lastMs = Math.max(this.#lastMs, this.#options.uptimeMs() - agoMs);
     this.check();
     if (this.limitMs === undefined || this.#isWriting) return;
     this.#isWriting = true;

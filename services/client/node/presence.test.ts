@@ -8,7 +8,8 @@ import type { Heartbeat, Lease, ServerLink } from "#client/link";
 
 let time: ManualTime;
 let calls: string[];
-let answers: Result<Lease>[];
+let answers: (Result<Lease> | Promise<Result<Lease>>)[];
+let lastContactMs: number;
 let node: Node;
 let presence: Presence;
 let abort: AbortController;
@@ -43,7 +44,7 @@ beforeEach(() => {
     random: new Prng(1),
     logger,
     signal: abort.signal,
-    onReached: () => undefined,
+    onReached: (agoMs) => (lastContactMs = time.nowMs() - agoMs),
     silenceLimitMs: () => limitMs,
     onRegistered: () => calls.push("registered"),
   });
@@ -203,4 +204,14 @@ test("a node repeats a registration until the servers have stored it", async () 
     "registered",
     expect.stringContaining("heartbeat"),
   ]);
+});
+
+test.each([
+  [4_000, 4_000, true],
+  [60_000, 10_000, false],
+])("an answer that is read after %i ms counts as a contact after %i ms", async (readMs, contactMs, hasLease) => {
+  answers = [new Promise((resolve) => time.after(readMs, () => resolve(lease))), new Promise(() => undefined)];
+  presence.start();
+  await time.pass(readMs);
+  expect([lastContactMs, presence.hasLease]).toEqual([contactMs, hasLease]);
 });

@@ -19,6 +19,8 @@ const GRACE_MS = 20_000;
 const GRACE_RETRY_MS = 1000;
 /** A search for another server needs this long to connect and to ask. */
 const PATIENCE_MIN_MS = 1000;
+/** An answer that takes longer than this has waited for a stalled agent, and its lease has been running meanwhile. */
+const ANSWER_MS = 10_000;
 
 export interface PresenceOptions {
   readonly link: PresenceLink;
@@ -29,8 +31,8 @@ export interface PresenceOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** Called whenever a server has answered. */
-  readonly onReached: () => void;
+  /** Called whenever a server has answered. A late answer counts as a contact that took place `agoMs` earlier. */
+  readonly onReached: (agoMs: number) => void;
   /** The shortest `stop_on_client_after` of this node's allocations, if any has one. */
   readonly silenceLimitMs: () => number | undefined;
   /** Called after each registration with the answer of the servers. */
@@ -59,6 +61,7 @@ export class Presence {
   #ttlMs: number | undefined;
   #leaseCount = 0;
   #leaseEnd = { monotonicMs: Infinity, wallMs: Infinity };
+  #askedAt = { monotonicMs: 0, wallMs: 0 };
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -147,13 +150,14 @@ export class Presence {
     if (this.#hasLapsed()) this.#startOver();
     const wasReady = this.#isReady;
     this.#limitPatience();
+    this.#askedAt = { monotonicMs: this.#options.clock.monotonicMs(), wallMs: this.#options.clock.nowMs() };
     const lease = await (this.#isRegistered && !this.#isPending ? this.#heartbeat() : this.#register());
     this.#patience?.cancel();
     this.#underway = false;
     if (this.#options.signal.aborted) return;
     if (!lease.ok) return this.#failed(lease.failure);
     this.#failures = 0;
-    const isBehind = !this.#isRegistered || wasReady !== this.#isReady;
+    const isBehind = !this.#isRegistered || wasReady !== this.#isReady || this.#sinceAskedMs() > ANSWER_MS;
     const longestMs = this.#isPending ? PENDING_RETRY_MS : Infinity;
     this.#soon(isBehind ? 0 : Math.min(this.#nextMs(lease.value), longestMs));
   }
@@ -199,9 +203,18 @@ export class Presence {
   #note({ heartbeatTtlMs }: Lease): void {
     const { clock } = this.#options;
     if (!this.hasLease) this.#leaseCount++;
-    this.#leaseEnd = { monotonicMs: clock.monotonicMs() + heartbeatTtlMs, wallMs: clock.nowMs() + heartbeatTtlMs };
+    const ageMs = this.#sinceAskedMs();
+    const leftMs = heartbeatTtlMs - Math.max(0, ageMs - ANSWER_MS);
+    this.#leaseEnd = { monotonicMs: clock.monotonicMs() + leftMs, wallMs: clock.nowMs() + leftMs };
     this.#ttlMs = heartbeatTtlMs;
-    this.#options.onReached();
+    // The servers cannot have marked the node as down before one TTL had passed since its request.
+    this.#options.onReached(Math.max(0, ageMs - heartbeatTtlMs));
+  }
+
+  /** The wall clock counts too, because the monotonic one stands still while the machine sleeps. */
+  #sinceAskedMs(): number {
+    const { clock } = this.#options;
+    return Math.max(clock.monotonicMs() - this.#askedAt.monotonicMs, clock.nowMs() - this.#askedAt.wallMs);
   }
 
   /** Whether the lease has expired, which happens if this process or the machine was suspended for too long. */
