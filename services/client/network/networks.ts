@@ -160,12 +160,16 @@ export class Networks {
   }
 
   /** Regularly looks for new plugins and configurations, and removes networks that no allocation uses. */
-  watch(watcher: Watcher, delayMs = 0): void {
+  watch(watcher: Watcher, delayMs = 0, lastProblem = ""): void {
     if (this.#isStopped) return;
     this.#timer = this.#options.timers.after(delayMs, () => {
       void this.#check(watcher)
-        .catch((thrown: unknown) => this.#warn(`cannot check the networks: ${failureOf(thrown).message}`))
-        .then(() => this.watch(watcher, CHECK_INTERVAL_MS));
+        .then(() => "")
+        .catch((thrown: unknown) => `cannot check the networks: ${failureOf(thrown).message}`)
+        .then((problem) => {
+          if (problem !== "" && problem !== lastProblem) this.#warn(problem);
+          this.watch(watcher, CHECK_INTERVAL_MS, problem);
+        });
     });
   }
 
