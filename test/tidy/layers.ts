@@ -90,9 +90,15 @@ export const uiModules: readonly string[] = [...nounsOnWire, "acl", "api", "diff
 
 /** The modules outside core that a service may import. A service without a row may import none. */
 export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
-  "services/client": ["integrations/worker-process"],
-  "services/server": ["integrations/worker-process"],
-  "services/mesh": ["integrations/consul", "integrations/envoy", "integrations/envoy-admin", "services/client/process"],
+  "services/client": ["integrations/paced-socket", "integrations/worker-process"],
+  "services/server": ["integrations/paced-socket", "integrations/worker-process"],
+  "services/mesh": [
+    "integrations/consul",
+    "integrations/envoy",
+    "integrations/envoy-admin",
+    "integrations/paced-socket",
+    "services/client/process",
+  ],
 };
 
 /** The packages that a module may import. A module without a row may import none. */

@@ -1,6 +1,8 @@
-import { type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
-import { request as requestHttps } from "node:https";
+import { type IncomingMessage, request as requestHttp } from "node:http";
+import { connect, isIP, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import type { CheckAnswer, Probe } from "#core/discovery";
+import { PacedSocket } from "#integrations/paced-socket";
 import { socketAddress, unreached } from "./reason.ts";
 
 type HttpProbe = Extract<Probe, { readonly kind: "http" }>;
@@ -8,6 +10,9 @@ type HttpProbe = Extract<Probe, { readonly kind: "http" }>;
 /** The maximum number of bytes of a response body that are read and shown. */
 const OUTPUT_BYTES_MAX = 3 * 1024;
 const HEADER_BYTES_MAX = 16 * 1024;
+/** The limit for everything that is read, including interim responses and the framing of chunks. */
+const ANSWER_BYTES_MAX = 48 * 1024;
+const INTERIM_RESPONSES_MAX = 5;
 const OK = 200;
 const FIRST_ERROR = 400;
 
@@ -27,13 +32,23 @@ export async function askHttp(probe: HttpProbe, signal: AbortSignal): Promise<Ch
   }
 }
 
+function connectTo({ address: host, port, isTls, skipsVerification }: HttpProbe): Socket {
+  if (!isTls) return connect({ host, port });
+  return connectTls({ host, port, servername: isIP(host) ? "" : host, rejectUnauthorized: !skipsVerification });
+}
+
 function send(probe: HttpProbe, signal: AbortSignal): Promise<IncomingMessage> {
   const { address: host, port, isTls, method, path, headers, body } = probe;
-  const options = { host, port, method, path, signal, agent: false, maxHeaderSize: HEADER_BYTES_MAX };
+  const options = { host, port, defaultPort: isTls ? 443 : 80, method, path, signal, maxHeaderSize: HEADER_BYTES_MAX };
+  const createConnection = () =>
+    new PacedSocket(connectTo(probe), { caller: socketAddress(host, port), bytesMax: ANSWER_BYTES_MAX });
   return new Promise((resolve, reject) => {
-    const request: ClientRequest = isTls
-      ? requestHttps({ ...options, rejectUnauthorized: !probe.skipsVerification })
-      : requestHttp(options);
+    const request = requestHttp({ ...options, createConnection });
+    let interimResponses = 0;
+    request.on("information", () => {
+      if (interimResponses++ === INTERIM_RESPONSES_MAX)
+        request.destroy(new Error("too many 1xx informational responses"));
+    });
     request.on("error", reject);
     request.once("response", resolve);
     // When a service switches protocols, Node emits neither a response nor an error, and ignores the signal from then

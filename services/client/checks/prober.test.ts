@@ -1,4 +1,6 @@
+import { execSync } from "node:child_process";
 import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import type { Probe } from "#core/discovery";
@@ -174,4 +176,26 @@ test("checks that fail before they reach the network let other work run in betwe
   await new Promise(setImmediate);
   expect(answered).toBeLessThan(64);
   await Promise.all(all);
+});
+
+test.each([
+  ["HTTP/1.1 102\r\n\r\n", "too many 1xx"],
+  ["\r\n", "the answer is longer than"],
+])("a service that sends a flood of %j fails before the timeout", async (piece, reason) => {
+  const server = createTcpServer((socket) =>
+    socket
+      .on("error", () => undefined)
+      .resume()
+      .write(piece.repeat(50_000)),
+  );
+  const answer = await ask({ ...http, address: "127.0.0.1", port: await listen(server) });
+  expect(answer).toMatchObject({ isPassing: false, output: expect.stringContaining(reason) });
+});
+
+test("an https check verifies the certificate unless it is told not to", async () => {
+  const pem = execSync("openssl req -x509 -newkey ed25519 -nodes -subj /CN=web -keyout -", { stdio: "pipe" });
+  const port = await listen(createHttpsServer({ key: pem, cert: pem }, (_, response) => response.end()));
+  const probe = { ...http, address: "127.0.0.1", port, isTls: true };
+  expect((await ask(probe)).output).toContain("self-signed certificate");
+  expect((await ask({ ...probe, skipsVerification: true })).isPassing).toBe(true);
 });

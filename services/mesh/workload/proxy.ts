@@ -21,6 +21,7 @@ import {
   resourcesIn,
 } from "#integrations/envoy";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
+import { PacedSocket } from "#integrations/paced-socket";
 import { differencesOf, envoyStateOf, refusedIn, wantedOf } from "#mesh/local";
 import type { MeshSource } from "#mesh/source";
 import { drain } from "./drain.ts";
@@ -149,8 +150,10 @@ export class WorkloadProxy implements Disposable {
     const pinned = this.#request.pinAdmin();
     if (!pinned.ok) return pinned;
     using socket = pinned.value;
+    const pacing = { caller: "proxies", bytesMax: 2 * ADMIN_BYTES_MAX };
+    const createConnection = () => new PacedSocket(this.#request.connect(socket.path), pacing);
     try {
-      return await use(new EnvoyAdmin({ createConnection: () => this.#request.connect(socket.path) }, ADMIN_BYTES_MAX));
+      return await use(new EnvoyAdmin({ createConnection }, ADMIN_BYTES_MAX));
     } catch (thrown) {
       // Reading a malformed answer may throw. The job chooses the program that answers, so that must not crash the
       // agent.

@@ -2,8 +2,7 @@ import { type IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { callerOf } from "#core/api";
-import { Turns } from "#core/base";
-import { PacedSocket } from "./paced-socket.ts";
+import { PacedSocket } from "#integrations/paced-socket";
 import type { Upgrade } from "./reply.ts";
 
 /** The maximum size of a message. It leaves room for 64 KiB of input in Base64. */
@@ -14,8 +13,6 @@ const LINGER_MS = 5000;
 /** Tracks the connections that have asked for a WebSocket, because Node's HTTP server no longer manages them. */
 export class WebSockets {
   readonly #sockets = new Set<Duplex>();
-  /** Limits the time for the input of all WebSockets together, because anybody may open many of them. */
-  readonly #turns = new Turns(setImmediate, { countMax: Infinity, nowMs: () => performance.now() });
 
   /**
    * Takes over a connection. Returns a response object, so that the request can be checked and refused like any other.
@@ -48,8 +45,9 @@ export class WebSockets {
       clientTracking: false,
       maxPayload: MESSAGE_BYTES_MAX,
     });
-    const caller = callerOf(request.socket);
-    const paced = new PacedSocket(request.socket, (step) => this.#turns.add(step, caller));
+    const paced = new PacedSocket(request.socket, { caller: callerOf(request.socket) });
+    // A WebSocket that is paused would not notice that its caller has left.
+    request.socket.once("close", () => paced.destroy());
     server.handleUpgrade(request, paced, Buffer.alloc(0), serve);
   }
 
