@@ -287,6 +287,9 @@ export class Duties {
     const { clock, store } = this.#ports;
     const jumpMs = this.#jumps.takeMs();
     if (jumpMs === 0) return;
+    this.#ports.logger.log("warn", "the clock of this server has jumped, so deadlines and launches are planned again", {
+      jumpMs: Math.round(jumpMs),
+    });
     this.#launches.start(store());
     this.#deployments.clockChanged(store(), clock.nowMs());
     this.#drainer.clockChanged(store(), jumpMs);
