@@ -44,7 +44,7 @@ export function allocEnvironment({ folder, driver, time, boot, node, logger }: S
     outages: new Outages(time, logger),
     wantedCheck: { isDue: false, run: () => Promise.resolve() },
     turn: () => Promise.resolve(),
-    prober: new Prober(time, time),
+    prober: new Prober(time),
     volumes: new NodeVolumes({
       config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },
       stateDirectory: folder,

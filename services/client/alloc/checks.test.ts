@@ -18,7 +18,7 @@ test.each(["tcp", "http"])("a %s check does not fail because the agent cannot op
   onTestFinished(() => spy.mockRestore());
   const time = new ManualTime();
   const probe = { kind, address: "127.0.0.1", port: 1, method: "GET", path: "/", headers: {} } as Probe;
-  const answer = await new Prober(time, time).ask(probe, 1000, new AbortController().signal);
+  const answer = await new Prober(time).ask(probe, 1000, new AbortController().signal);
   const check = { intervalMs: 1000, restart: { limit: 1, graceMs: 0 } } as Check;
   const state = afterAnswer(check, newCheckState(check, 0, true), answer, 60_000, 60_000);
   expect(state).toMatchObject({ status: "success", failures: 0, output: expect.stringContaining("EMFILE") });

@@ -2,7 +2,7 @@ import { failureOf, meansNodeTrouble, type Timers } from "#core/base";
 import { scriptStatus, type WatchedCheck } from "#core/consul";
 import { formatDuration } from "#core/values";
 import type { Driver } from "#client/driver/contract";
-import { sleep } from "#client/waiting";
+import { sleep, timeLimit } from "#client/waiting";
 
 /** The maximum length of a check's output. Consul does not store more than this. */
 const OUTPUT_LENGTH_MAX = 4_096;
@@ -35,7 +35,7 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
     const late = critical(`the script took more than ${formatDuration(check.timeoutMs * 1e6)}`);
     const result = await Promise.race([
       runScript(check, host, over.signal).catch((thrown: unknown) => notRun(failureOf(thrown).message)),
-      sleep(timers, check.timeoutMs, over.signal).then(() => late),
+      expiry(timers, check.timeoutMs, over.signal).then(() => late),
     ]);
     over.abort();
     // The earlier result is repeated if there is no new one, because Consul fails a check that is not renewed.
@@ -43,6 +43,11 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
     if (latest && !host.signal.aborted) host.report(latest);
     await sleep(timers, check.intervalMs, signal);
   }
+}
+
+/** Resolves when the time is up, or as soon as `signal` aborts. */
+function expiry(timers: Timers, limitMs: number, signal: AbortSignal): Promise<void> {
+  return sleep({ after: (delayMs, end) => timeLimit(timers, delayMs, end) }, limitMs, signal);
 }
 
 async function runScript(

@@ -1,6 +1,7 @@
 import { fork } from "node:child_process";
 import { builtEntry, err, ok, type Result, type Timers } from "#core/base";
 import { formatDuration } from "#core/values";
+import { timeLimit } from "#client/waiting";
 import { type ArtifactSettings, type Download, KILLED, type Notice } from "./protocol.ts";
 import { Slots } from "./slots.ts";
 
@@ -56,7 +57,7 @@ export class Downloader {
     const stop = (): void => void end(STOPPED);
     const limitMs = Math.min(settings.timeoutsMs[download.source.kind] || Infinity, TIMER_MS_MAX);
     const tooSlow = `it took more than ${formatDuration(limitMs * 1e6)}, which is the limit in the client's artifact block`;
-    const timer = this.#timers.after(limitMs, () => end(err("timeout", tooSlow)));
+    const timer = timeLimit(this.#timers, limitMs, () => end(err("timeout", tooSlow)));
     signal.addEventListener("abort", stop);
     child.on("error", (error) => end(err("io", `the download cannot be started: ${error.message}`)));
     child.on("message", (notice: Notice) => {

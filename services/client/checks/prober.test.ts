@@ -22,7 +22,7 @@ async function listen(server: Server | TcpServer): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const prober = new Prober(realTimers, new ManualTime());
+const prober = new Prober(realTimers);
 const http = {
   kind: "http",
   isTls: false,
@@ -165,7 +165,7 @@ test.each([
       }),
     );
     const probe = { ...http, address: "127.0.0.1", port } as Probe;
-    expect(await new Prober(time, time).ask(probe, 2000, new AbortController().signal)).toMatchObject({ isPassing });
+    expect(await new Prober(time).ask(probe, 2000, new AbortController().signal)).toMatchObject({ isPassing });
   },
 );
 

@@ -1,5 +1,6 @@
-import { type Clock, type Timers, Turns } from "#core/base";
+import { type Timers, Turns } from "#core/base";
 import type { CheckAnswer, Probe } from "#core/discovery";
+import { timeLimit } from "#client/waiting";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
 
@@ -12,39 +13,29 @@ const AT_ONCE_MAX = 64;
 const STARTS_PER_TURN_MAX = 8;
 /** The upper limit for the timeout of a check. It bounds the time for which a hanging check delays others. */
 const TIMEOUT_MAX_MS = 60_000;
-/** If a timeout fires later than this, the agent was suspended or busy, and may have overlooked the answer. */
-const LATE_MS = 250;
 
 /** Runs the health checks of all allocations on this node. */
 export class Prober {
   readonly #timers: Timers;
-  readonly #clock: Clock;
   readonly #waiting = new Map<unknown, (() => void)[]>();
   readonly #runningOf = new Map<unknown, number>();
   readonly #starts = new Turns(setImmediate, { countMax: STARTS_PER_TURN_MAX });
   #running = 0;
 
-  constructor(timers: Timers, clock: Clock) {
-    this.#clock = clock;
+  constructor(timers: Timers) {
     this.#timers = timers;
   }
 
   /**
-   * Resolves with the answer, or with a failure after `timeoutMs` or as soon as `signal` aborts. It never rejects. If the
-   * agent itself was not running when the time was up, the service gets that time once more. `owner` identifies the
-   * allocation.
+   * Resolves with the answer, or with a failure after `timeoutMs` or as soon as `signal` aborts. It never rejects.
+   * `owner` identifies the allocation.
    */
   async ask(probe: Probe, timeoutMs: number, signal: AbortSignal, owner?: unknown): Promise<CheckAnswer> {
     await this.#turn(owner);
     await new Promise<void>((resolve) => this.#starts.add(resolve));
     const over = new AbortController();
     const end = (): void => over.abort();
-    const limitMs = Math.min(timeoutMs, TIMEOUT_MAX_MS);
-    const dueMs = this.#clock.monotonicMs() + limitMs;
-    let timer = this.#timers.after(limitMs, () => {
-      if (this.#clock.monotonicMs() > dueMs + LATE_MS) timer = this.#timers.after(limitMs, end);
-      else end();
-    });
+    const timer = timeLimit(this.#timers, Math.min(timeoutMs, TIMEOUT_MAX_MS), end);
     signal.addEventListener("abort", end, { once: true });
     if (signal.aborted) end();
     try {

@@ -383,7 +383,7 @@ export class ClientNode {
       outages: this.#options.outages,
       wantedCheck: this.#watch,
       turn: allocTurns(),
-      prober: new Prober(timers, clock),
+      prober: new Prober(timers),
       volumes: this.volumes,
       networks: this.#networks,
       disks: this.#createDisks(),

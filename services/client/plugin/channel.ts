@@ -10,7 +10,7 @@ import {
 import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { err, type FailureCode, ok, type Result, type Timers, withEllipsis } from "#core/base";
-import { sleep } from "#client/waiting";
+import { sleep, timeLimit } from "#client/waiting";
 import { StatusSchema } from "#plugin-protocol/control";
 import { Health, HealthCheckResponse_ServingStatus as Serving } from "#plugin-protocol/health";
 import { RecoverableErrorSchema } from "#plugin-protocol/structs";
@@ -136,7 +136,7 @@ export class Channel {
         resolve(err("timeout", `the plugin did not answer ${method.name} within ${timeoutMs / 1000} s`));
         call.cancel();
       };
-      const timer = timeoutMs === Infinity ? undefined : this.#timers.after(timeoutMs, expire);
+      const timer = timeoutMs === Infinity ? undefined : timeLimit(this.#timers, timeoutMs, expire);
       const cancelling = this.#cancelling(call, signal);
     });
   }

@@ -5,7 +5,7 @@ import type { Exit } from "#core/runner";
 import { removeCgroup } from "#client/cgroup";
 import type { RunWatcher, TaskAddress } from "#client/driver/contract";
 import { bootId } from "#client/process";
-import { sleep } from "#client/waiting";
+import { sleep, timeLimit } from "#client/waiting";
 import {
   Driver,
   StartTaskResponse_Result as StartOutcome,
@@ -151,7 +151,7 @@ export class PluginRun {
   async #finish(): Promise<boolean> {
     const { plugin } = this.#host;
     if (this.#channel === undefined || this.#channel.closed.aborted)
-      this.#absence ??= plugin.context.timers.after(ABSENCE_MS, () => void this.#giveUp());
+      this.#absence ??= timeLimit(plugin.context.timers, ABSENCE_MS, () => void this.#giveUp());
     if (!(await plugin.connected(ABSENCE_MS))) return false;
     const reached = await this.reach(0);
     const exit = reached.ok ? await this.#awaitExit(reached.value) : reached;

@@ -4,6 +4,7 @@ import { basename } from "node:path";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { parseJson } from "#core/wire";
 import { identify, sendToGroup, trustedProgram } from "#client/process";
+import { timeLimit } from "#client/waiting";
 
 const OUTPUT_LENGTH_MAX = 64 * 1024;
 const REASON_LENGTH_MAX = 500;
@@ -61,7 +62,7 @@ function runProgram({ program, operation, env, timeoutMs }: PluginCall, timers: 
       timer.cancel();
       resolve({ ...run, fault: fault ?? run.fault });
     };
-    let timer = timers.after(timeoutMs, () => {
+    let timer = timeLimit(timers, timeoutMs, () => {
       const leader = child.pid === undefined ? undefined : identify(child.pid);
       if (leader) sendToGroup(leader, constants.signals.SIGKILL);
       finish(`did not finish within ${timeoutMs / 1000} s`);

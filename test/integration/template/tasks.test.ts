@@ -218,3 +218,10 @@ test("a service tag that grows too large through interpolation fails the task an
   await job.reports("insert more than");
   expect(await job.ends()).toBe("failed");
 });
+
+test("a change script does not time out because the agent was suspended", async () => {
+  const pause = `sleep 0.2; kill -STOP ${agent.pid}; (sleep 4; kill -CONT ${agent.pid}) >/dev/null 2>&1 &`;
+  const ChangeScript = { Command: "/bin/sh", Args: ["-c", pause], Timeout: 3e9, RunOnFirstRender: true };
+  const job = await run("paused", "exec sleep 600", [{ EmbeddedTmpl: "x", ChangeMode: "script", ChangeScript }]);
+  await job.reports("Template successfully ran");
+});

@@ -3,6 +3,7 @@ import { events } from "#core/runner";
 import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
+import { timeLimit } from "#client/waiting";
 import type { TaskContext } from "./contract.ts";
 import { outlastNodeTrouble } from "./node-trouble.ts";
 
@@ -81,7 +82,7 @@ export class TemplateChanges {
     const { environment, signal } = this.#context;
     const timeoutMs = Math.min(script.timeoutMs || SCRIPT_TIMEOUT_MS, SCRIPT_TIMEOUT_MS_MAX);
     const abort = new AbortController();
-    const timer = environment.timers.after(timeoutMs, () => abort.abort());
+    const timer = timeLimit(environment.timers, timeoutMs, () => abort.abort());
     signal.addEventListener("abort", () => abort.abort(), { signal: abort.signal });
     try {
       const ran = await this.#runCommand(runId, [script.command, ...script.args], timeoutMs, abort.signal);

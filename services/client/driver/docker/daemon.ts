@@ -1,7 +1,7 @@
 import type { Readable } from "node:stream";
 import Docker from "dockerode";
 import { err, type FailureCode, ok, type Result, type Timers } from "#core/base";
-import { sleep } from "#client/waiting";
+import { sleep, timeLimit } from "#client/waiting";
 import { connectionTo, type Endpoint } from "./endpoint.ts";
 
 /** The time limit for a request. A busy daemon can need minutes to create a container from a large image. */
@@ -35,7 +35,7 @@ export class Daemon {
   call<T>(what: string, request: (api: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<Result<T>> {
     return new Promise((resolve) => {
       const abort = new AbortController();
-      const timer = this.#timers.after(ANSWER_MS, () => {
+      const timer = timeLimit(this.#timers, ANSWER_MS, () => {
         resolve(err("unavailable", `failed to ${what}: the daemon does not answer`));
         abort.abort();
       });

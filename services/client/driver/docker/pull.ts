@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline";
 import { err, ok, type Result, type TimerHandle } from "#core/base";
 import { formatDuration } from "#core/values";
+import { timeLimit } from "#client/waiting";
 import type { Credentials } from "./credentials.ts";
 import { type Daemon, daemonFailure } from "./daemon.ts";
 import type { ImageReference } from "./reference.ts";
@@ -75,7 +76,7 @@ export class Pull {
         resolve(result);
       };
       const stopped = (): void => leave(err("cancelled", `failed to ${this.#what}: the task was stopped`));
-      const timer = this.#setup.context.timers.after(timeoutMs, () =>
+      const timer = timeLimit(this.#setup.context.timers, timeoutMs, () =>
         leave(this.#late("it took more than", timeoutMs, "image_pull_timeout")),
       );
       signal.addEventListener("abort", stopped);
@@ -109,7 +110,7 @@ export class Pull {
   #progressed({ id = "", status, progressDetail }: ProgressLine): void {
     const limitMs = this.#setup.options.pull_activity_timeout;
     this.#silence?.cancel();
-    this.#silence = this.#setup.context.timers.after(limitMs, () =>
+    this.#silence = timeLimit(this.#setup.context.timers, limitMs, () =>
       this.#abort.abort(this.#late("nothing arrived for", limitMs, "pull_activity_timeout")),
     );
     if (status === "Pulling fs layer" || status === "Downloading")
