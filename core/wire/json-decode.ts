@@ -91,7 +91,7 @@ function fieldReader(field: Field, form: Form): Reader {
 function readerOfType(type: FieldType, form: Form): Reader {
   switch (type.kind) {
     case "text":
-      return (value, path) => (typeof value === "string" ? value : refuse(value, path, "a string"));
+      return (value, path) => (typeof value === "string" ? wellFormed(value) : refuse(value, path, "a string"));
     case "bool":
       return (value, path) => (typeof value === "boolean" ? value : refuse(value, path, "a boolean"));
     case "int":
@@ -121,6 +121,14 @@ function readerOfType(type: FieldType, form: Form): Reader {
       };
     }
   }
+}
+
+/**
+ * Replaces lone surrogates, as Go's decoder does. UTF-8 cannot store them, so two names that were checked as different
+ * would otherwise be the same in the log.
+ */
+function wellFormed(text: string): string {
+  return text.replace(/\p{Cs}/gu, "\ufffd");
 }
 
 function isNumber(value: unknown): value is number | ExactNumber {
@@ -185,7 +193,7 @@ function readMapOf(read: Reader): Reader {
     if (value === null || typeof value !== "object" || Array.isArray(value)) return refuse(value, path, "an object");
     const result = keyedObject();
     for (const [key, item] of Object.entries(value))
-      setMember(result, key, read(item, `${path}[${JSON.stringify(key)}]`));
+      setMember(result, wellFormed(key), read(item, `${path}[${JSON.stringify(key)}]`));
     return result;
   };
 }
