@@ -53,7 +53,10 @@ function restartWaitAt(store: Store, slot: number): JobWait | undefined {
     if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
     const task = clipped(name);
     const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
-    const remedy = `Read its errors with \`drover alloc logs -stderr ${taskArguments(namespace, id, task)}\`.`;
+    const remedy =
+      exit.details?.["exit_code"] === "0" && exit.signal === 0
+        ? 'Services are restarted whenever they exit. Keep the program in the foreground, or use `type = "batch"` to run it once.'
+        : `Read its errors with \`drover alloc logs -stderr ${taskArguments(namespace, id, task)}\`.`;
     return empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy });
   }
   return undefined;

@@ -329,7 +329,7 @@ test("an unhealthy allocation is not summarised as running", () => {
 });
 
 test("a task that waits for its restart is explained with its exit code", () => {
-  const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
+  const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }] as const;
   expect(askAfter("running", events)).toEqual([
     "The job has a task that has exited.",
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
@@ -374,4 +374,12 @@ test("a replacement that waits for its predecessor names it", () => {
   book.register(web("two", 1));
   book.run();
   expect(linesOf(explain(book.store, START_MS)).join("\n")).toContain("It waits until allocation ID has ended there.");
+});
+
+test.each([
+  ["0", 'type = "batch"'],
+  ["1", "Read its errors"],
+])("the advice for a service that exits with %s mentions %s", (code, advice) => {
+  const events = [{ type: "Terminated", details: { exit_code: code } }, { type: "Restarting" }] as const;
+  expect(askAfter("running", events).join()).toContain(advice);
 });
