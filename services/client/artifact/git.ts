@@ -8,7 +8,8 @@ import { pinInside } from "#client/confined";
 import { allowedAddresses } from "./addresses.ts";
 import { helperUser, outputOf } from "./programs.ts";
 import type { Order } from "./protocol.ts";
-import { parseSource } from "./source.ts";
+import { submoduleUrl } from "./source.ts";
+import { sshConfig } from "./ssh.ts";
 import { overLimit, type Progress, textOf } from "./streams.ts";
 import { contentOf, type Tree } from "./tree.ts";
 
@@ -16,7 +17,7 @@ const OUTPUT_BYTES_MAX = 1024 * 1024;
 const SUBMODULE_DEPTH_MAX = 8;
 const MEASURE_EVERY_MS = 2_000;
 const CLONE = "clone";
-const SSH = 'ssh -o BatchMode=yes -o IdentitiesOnly=yes -o IdentityAgent=none -i "$HOME/key"';
+const SSH = 'ssh -F "$HOME/../ssh_config" -o BatchMode=yes -o IdentitiesOnly=yes -o IdentityAgent=none -i "$HOME/key"';
 
 /**
  * Clones a repository and copies it into the tree. Git runs without privileges in a new folder, so that it reads no
@@ -47,6 +48,7 @@ function makeScratch({ scratch, source }: Order): void {
 class Git {
   readonly #order: Order;
   readonly #home: string;
+  readonly #sshAddresses = new Map<URL, string>();
   /**
    * Git's settings. They may contain credentials, so they are passed in the environment and not as arguments, which
    * every user can read.
@@ -111,9 +113,10 @@ class Git {
     return new URL(url.origin + url.pathname);
   }
 
-  /** Checks that the host is allowed. For HTTP, it also pins git to the addresses that were checked. */
+  /** Checks that the host is allowed. For HTTP and ssh, it also pins git to the addresses that were checked. */
   async #allow(url: URL): Promise<void> {
     const found = await allowedAddresses(url, this.#order.settings);
+    if (url.protocol === "ssh:" && found[0]) this.#sshAddresses.set(url, found[0].address);
     if (!url.protocol.startsWith("http") || url.hostname.startsWith("[") || isIP(url.hostname)) return;
     const addresses = found.map(({ address, family }) => (family === 6 ? `[${address}]` : address));
     const port = url.port || (url.protocol === "https:" ? "443" : "80");
@@ -121,6 +124,7 @@ class Git {
   }
 
   #run(folder: string, ...args: readonly string[]): Promise<string> {
+    writeFileSync(join(this.#order.scratch, "ssh_config"), sshConfig(this.#sshAddresses));
     const config = this.#config.flatMap(
       ([key, value], at) =>
         [
@@ -143,16 +147,6 @@ class Git {
       "the output of git",
     );
   }
-}
-
-/**
- * Parses the address of a submodule. Only plain URLs are accepted: in an unusual one, git might see a different host
- * than the one that was checked.
- */
-function submoduleUrl(address: string): URL {
-  const source = parseSource(`git::${address}`, {});
-  if (source.ok && /^(\w+:\/\/)?([\w.:-]+@)?[\w.:-]+(\/[\w.~+/-]*)?$/.test(address)) return new URL(source.value.url);
-  throw new Error(`the submodule "${address}" must have a plain address for http, https, ssh or git`);
 }
 
 /**

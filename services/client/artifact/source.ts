@@ -17,6 +17,8 @@ const protocols = { http: WEB, s3: WEB, gcs: WEB, git: [...WEB, "ssh:", "git:"] 
 /** The options that are meant for the download itself. A web server gets all others as its query. */
 const OWN_OPTIONS = new Set(["archive", "checksum", "filename"]);
 const SOURCE_LENGTH_MAX = 8192;
+/** Matches `scheme://host/path` and `user@host:path`. For git, the host of `http:example.com` is `http`. */
+const PLAIN_ADDRESS = /^(\w+:\/\/([\w.:-]+@)?[\w.-]+(:\d+)?|[\w.-]+@[\w.-]+:[\w.-]*)(\/[\w.~+/-]*)?$/;
 
 const shortForms: readonly (readonly [RegExp, string])[] = [
   [
@@ -48,7 +50,7 @@ export function parseSource(written: string, given: Readonly<Record<string, stri
   if (hidesHost(url))
     return err(
       "invalid",
-      "an address for git or ssh must not contain escaped characters before its path, or `@[` in it",
+      "an address for git or ssh must look like git://host/path or ssh://user@host/path, with no escaped characters before its path, and no `#` or `@[` in it",
     );
   const [path = "", subfolder = ""] = url.pathname.split(/(?!^)\/\/(.*)/);
   url.pathname = path;
@@ -64,13 +66,23 @@ export function parseSource(written: string, given: Readonly<Record<string, stri
 }
 
 /**
- * Detects git and ssh addresses with percent escapes before the path, or with `@[` in it. Git decodes an address before
- * it extracts the host, so it could connect to a host that was never checked.
+ * Detects git and ssh addresses in which git could find another host than the one that is checked. Git decodes the whole
+ * address first, knows no fragments, takes `@[` anywhere for the start of the host, and knows users only for ssh.
  */
-function hidesHost({ protocol, username, password, host, pathname }: URL): boolean {
-  return (
-    !WEB.includes(protocol) && (`${username}${password}${host}`.includes("%") || unescape(pathname).includes("@["))
-  );
+function hidesHost({ protocol, href }: URL): boolean {
+  if (WEB.includes(protocol)) return false;
+  const path = /^(?:git:\/\/|ssh:\/\/(?:[^%@/#]+@)?)(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?(\/[^#]*)$/.exec(href)?.[1];
+  return path === undefined || unescape(path).includes("@[");
+}
+
+/**
+ * Parses the address of a submodule. Only plain URLs are accepted: in an unusual one, git might see a different host
+ * than the one that was checked.
+ */
+export function submoduleUrl(address: string): URL {
+  const source = parseSource(`git::${address}`, {});
+  if (source.ok && PLAIN_ADDRESS.test(address)) return new URL(source.value.url);
+  throw new Error(`the submodule "${address}" must have a plain address for http, https, ssh or git`);
 }
 
 function isKind(name: string): name is Source["kind"] {
