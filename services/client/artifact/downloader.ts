@@ -3,10 +3,11 @@ import { builtEntry, err, ok, type Result, type Timers } from "#core/base";
 import { formatDuration } from "#core/values";
 import { timeLimit } from "#client/waiting";
 import { type ArtifactSettings, type Download, KILLED, type Notice } from "./protocol.ts";
-import { Slots } from "./slots.ts";
+import { type Holder, Slots } from "./slots.ts";
 
 const HEAP_MIB_MAX = 256;
 const TIMER_MS_MAX = 2 ** 31 - 1;
+const LONG_WAIT_MS = 5_000;
 const STOPPED = err("cancelled", "the download was stopped");
 const ENTRY = new URL(builtEntry(import.meta.url, "services/client/artifact/main.js"));
 
@@ -23,16 +24,20 @@ export class Downloader {
 
   /** Downloads an artifact. It resolves only when the download process has exited, so nothing is written afterwards. */
   async get(
-    job: string,
+    holder: Holder,
     download: Download,
     signal: AbortSignal,
     onProgress: (bytes: number) => void,
+    onLongWait: () => void = () => undefined,
   ): Promise<Result<void>> {
-    if (!(await this.#slots.take(job, signal))) return STOPPED;
+    const notice = this.#timers.after(LONG_WAIT_MS, onLongWait);
+    const isGranted = await this.#slots.take(holder, signal);
+    notice.cancel();
+    if (!isGranted) return STOPPED;
     try {
       return signal.aborted ? STOPPED : await this.#run(download, signal, onProgress);
     } finally {
-      this.#slots.release(job);
+      this.#slots.release(holder);
     }
   }
 

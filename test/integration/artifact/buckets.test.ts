@@ -31,7 +31,7 @@ async function download(written: string, options = {}, env = {}): Promise<string
   const downloader = new Downloader({ ...defaultArtifactSettings, allowsLoopback: true, env }, systemTimers);
   const wanted = { source: source.value, mode: "any", headers: {}, isInsecure: false, owner: undefined, scratch: "" };
   const done = await downloader.get(
-    "job",
+    { namespace: "default", jobId: "job" },
     { ...wanted, root, destination: root },
     new AbortController().signal,
     () => undefined,

@@ -54,8 +54,12 @@ async function download(block: TaskArtifact, scratch: string, context: TaskConte
     owner: block.chown ? context.owner() : undefined,
     scratch,
   };
-  const done = await environment.downloader.get(`${job.namespace}/${job.parentId || job.id}`, wanted, signal, (bytes) =>
-    context.emit(events.downloading(`Received ${(bytes / MIB).toFixed(1)} MiB of ${shown}`)),
+  const done = await environment.downloader.get(
+    { namespace: job.namespace, jobId: job.parentId || job.id },
+    wanted,
+    signal,
+    (bytes) => context.emit(events.downloading(`Received ${(bytes / MIB).toFixed(1)} MiB of ${shown}`)),
+    () => context.emit(events.downloading(`Waiting for other downloads on the node before fetching ${shown}`)),
   );
   return done.ok ? ok({}) : failed(`failed to download artifact "${shown}": ${done.failure.message}`, true);
 }
