@@ -172,6 +172,8 @@ export class Mover {
 
   async #stopSource(original: Job): Promise<void> {
     await this.#refuseChanged(original);
+    if (this.#context.signal.aborted)
+      orThrow(err("cancelled", "the command was interrupted before it stopped the job in the source"));
     await this.#move.source.write("job.deregister", about(original));
   }
 

@@ -25,6 +25,8 @@ export interface Command {
    * exits the process.
    */
   readonly handlesSignals?: boolean;
+  /** Lets requests through after Ctrl-C, so that the command can clean up. It must then check `Context.signal` itself. */
+  readonly writesAfterInterrupt?: boolean;
   /** Runs the command and returns the exit code. */
   readonly run: (context: Context) => Promise<number>;
 }

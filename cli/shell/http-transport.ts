@@ -1,12 +1,14 @@
 import { constants } from "node:buffer";
-import { Agent, type IncomingMessage, request as httpRequest } from "node:http";
+import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
+import { TLSSocket } from "node:tls";
 import type { WebSocket } from "ws";
 import { type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "#core/api";
 import { err, failureOf, ok, type Result } from "#core/base";
+import { Interruption, isWrite } from "./interruption.ts";
 import { defaultPatience, type Patience, silenceAllowed } from "./patience.ts";
 import { loadTls, tlsHint, type TlsOptions, type TlsSettings } from "./tls.ts";
 import { connectToSocket } from "./unix-socket.ts";
@@ -22,6 +24,8 @@ export interface TransportOptions {
   readonly patience?: Patience;
   /** Limits the answers that `send` holds in memory. The default is the length of the longest possible string. */
   readonly answerBytesMax?: number;
+  /** Once this aborts, nothing more is sent and no read is awaited. Streams obey only their own signals. */
+  readonly interrupt?: AbortSignal | undefined;
 }
 
 export interface RequestExtras {
@@ -39,9 +43,11 @@ export class HttpTransport implements ApiTransport {
   readonly #patience: Patience;
   readonly #answerBytesMax: number;
   readonly #tls: Result<TlsOptions>;
+  readonly #interruption: Interruption;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
 
-  constructor({ address, token, patience, answerBytesMax, tls = {} }: TransportOptions) {
+  constructor({ address, token, patience, answerBytesMax, interrupt, tls = {} }: TransportOptions) {
+    this.#interruption = new Interruption(interrupt);
     this.#tls = /^https:/i.test(address) ? loadTls(tls) : ok({});
     this.#patience = patience ?? defaultPatience;
     this.#answerBytesMax = answerBytesMax ?? constants.MAX_STRING_LENGTH;
@@ -50,6 +56,7 @@ export class HttpTransport implements ApiTransport {
   }
 
   async send(request: Request): Promise<Result<ApiResponse>> {
+    if (this.#interruption.refusal) return this.#interruption.refusal;
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     const answer = await this.#exchange(request, undefined, (chunk, message) => {
@@ -84,6 +91,7 @@ export class HttpTransport implements ApiTransport {
     const target = this.#target(path);
     if (!target.ok) return target;
     const { WebSocket } = await import("ws");
+    if (this.#interruption.refusal) return this.#interruption.refusal;
     const url = (this.#unix ? "ws://localhost" : this.#address) + path;
     const headers = this.#token === "" ? {} : { "X-Nomad-Token": this.#token };
     const socket = new WebSocket(url, {
@@ -93,6 +101,13 @@ export class HttpTransport implements ApiTransport {
       handshakeTimeout: this.#patience.silenceMs,
     });
     return new Promise((resolve) => {
+      const interrupt = (refusal: Result<never>): void => {
+        resolve(refusal);
+        socket.terminate();
+      };
+      // The handshake alone can start a command in a task.
+      const unwatch = this.#interruption.watch({ hasWritten: () => true, interrupt });
+      socket.once("open", unwatch).once("close", unwatch);
       const refused = async (message: IncomingMessage): Promise<void> => {
         resolve({ ok: false, failure: failureOfResponse(responseOf(message, await text(message).catch(() => ""))) });
         socket.terminate();
@@ -142,11 +157,24 @@ export class HttpTransport implements ApiTransport {
         },
       );
       call.on("error", failed);
+      if (!signal) this.#watch(request, call, resolve);
       call.on("socket", (socket) => limitSilence(socket, silenceAllowed(request.path, this.#patience)));
       call.on("timeout", () => call.destroy(new SilentAgent(call.socket)));
       if (request.upload) request.upload.on("error", (error) => call.destroy(error)).pipe(call);
       else call.end(request.body);
     });
+  }
+
+  /** A write that has been sent outlasts an interrupt, because its answer may hold the only copy of a secret. */
+  #watch(request: Request, call: ClientRequest, giveUp: (refusal: Result<never>) => void): void {
+    let hasWritten = false;
+    call.once("socket", (socket) => whenWritable(socket, () => (hasWritten = isWrite(request))));
+    const interrupt = (refusal: Result<never>): void => {
+      if (hasWritten) return;
+      giveUp(refusal);
+      call.destroy();
+    };
+    call.once("close", this.#interruption.watch({ hasWritten: () => hasWritten, interrupt }));
   }
 
   get #unix(): { readonly createConnection: () => Socket } | undefined {
@@ -251,6 +279,11 @@ function limitSilence(socket: Socket, silenceMs: number): void {
   };
   if (socket.connecting) socket.once("connect", begin);
   else begin();
+}
+
+function whenWritable(socket: Socket, then: () => void): void {
+  if (socket.connecting) socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", then);
+  else then();
 }
 
 function responseOf(message: IncomingMessage, body: string): ApiResponse {

@@ -4,7 +4,7 @@ import type { Command } from "./command.ts";
 
 /** The exit code that a shell reports for a program that SIGPIPE has ended. Node ignores that signal. */
 const EXIT_OUTPUT_CLOSED = 141;
-/** An interrupted command first waits for the requests that it has sent, and says so after this time. */
+/** An interrupted command first waits for the writes that it has sent, and says so after this time. */
 const INTERRUPT_NOTICE_MS = 1000;
 
 /** Runs a command in this process. The command uses the process's streams, and its result is the exit code. */
@@ -34,7 +34,12 @@ function endAtSecondInterrupt(controller: AbortController): void {
   process.once("SIGINT", () => {
     controller.abort();
     process.once("SIGINT", () => process.exit(130));
-    const explain = (): void => writeAll(2, "\nStill waiting. Press Ctrl-C again to quit at once.\n", () => undefined);
+    const explain = (): void =>
+      writeAll(
+        2,
+        "\nStill waiting. What was already sent may take effect. Press Ctrl-C again to quit at once.\n",
+        () => undefined,
+      );
     if (process.stderr.isTTY) setTimeout(explain, INTERRUPT_NOTICE_MS).unref();
   });
 }

@@ -39,6 +39,7 @@ export async function runCommand(command: Command, argv: readonly string[], shel
   const transport = new HttpTransport({
     address: addressOf(flags, shell),
     token: flags.text("token") ?? setting(shell, "TOKEN") ?? "",
+    interrupt: command.writesAfterInterrupt ? undefined : shell.signal,
     tls: {
       ca: flags.text("ca-cert") ?? setting(shell, "CACERT"),
       cert: flags.text("client-cert") ?? setting(shell, "CLIENT_CERT"),

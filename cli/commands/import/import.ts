@@ -20,6 +20,8 @@ Each object has a key such as job:default/web or policy:reader. In options, * st
 
 The exit code is 2 if objects are in conflict or blocked, and 1 after an error.`,
   usesApi: true,
+  // A handover that is about to start its job in the target must still do so, and remove its marker.
+  writesAfterInterrupt: true,
   flags: [
     { name: "from", type: "text", value: "url", help: "Moves objects from the cluster at this address." },
     { name: "to", type: "text", value: "url", help: "Moves objects to the cluster at this address." },

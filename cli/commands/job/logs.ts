@@ -104,13 +104,13 @@ function mergePorts(
         query: { node_id: nodeId, namespace, region },
         body,
       });
-      if (region !== undefined) regions.read(region, pages.ok ? undefined : pages.failure);
+      if (region !== undefined && !signal.aborted) regions.read(region, pages.ok ? undefined : pages.failure);
       return pages;
     },
     print: (log, lines) => printer.print(log, lines),
     warn: (log, message) => io.err(`${labelOf(log)}: ${message}\n`),
     nodeFailed(nodeId, { message }, region) {
-      if (region !== undefined && regions.isReported(region)) return;
+      if (signal.aborted || (region !== undefined && regions.isReported(region))) return;
       failedNodes.add(nodeId);
       if (nowMs() < quietUntilMs) return;
       quietUntilMs = nowMs() + WARNING_PAUSE_MS;

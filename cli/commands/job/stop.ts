@@ -35,11 +35,16 @@ async function run(context: Context): Promise<number> {
     return failUsage(context, "This command takes only jobs as arguments");
   if (context.args.includes("")) return failUsage(context, "The id of a job must not be empty");
   let worst = 0;
-  for (const wanted of context.args) if (!context.signal.aborted) worst = Math.max(worst, await stop(context, wanted));
-  return worst;
+  const untouched = new Set(context.args);
+  for (const wanted of context.args)
+    if (!context.signal.aborted) worst = Math.max(worst, await stop(context, wanted, () => untouched.delete(wanted)));
+  if (!context.signal.aborted || untouched.size === 0) return worst;
+  const names = [...untouched].map((name) => JSON.stringify(name)).join(", ");
+  context.io.err(`The command was interrupted, and these jobs were not stopped: ${names}\n`);
+  return Math.max(worst, 1);
 }
 
-async function stop(context: Context, wanted: string): Promise<number> {
+async function stop(context: Context, wanted: string, onSent: () => void): Promise<number> {
   const { flags, io } = context;
   const found = await findJob(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
@@ -58,6 +63,7 @@ async function stop(context: Context, wanted: string): Promise<number> {
       no_shutdown_delay: flags.bool("no-shutdown-delay") || undefined,
     },
   });
+  if (answer.ok || answer.failure.code !== "cancelled") onSent();
   if (!answer.ok) return fail(context, "Error deregistering job: ", answer.failure);
   const { evalId, rolloutId } = answer.value;
   if (rolloutId === "" && (found.value.multiregion?.regions?.length ?? 0) > 1)

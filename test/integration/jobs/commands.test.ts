@@ -158,6 +158,18 @@ test("after Ctrl-C, job run says that the servers continue to start the job", as
   expect(await agent.call("/v1/job/left")).toMatchObject({ Stop: false });
 });
 
+test("after Ctrl-C, job stop names the jobs that it has not stopped", async () => {
+  writeFileSync(join(folder, "job.hcl"), job({ id: "a1", command: "sleep 60" }));
+  await cli(agent.address, "job", "run", "-detach", "job.hcl");
+  const env = { PATH: process.env["PATH"] ?? "", DROVER_ADDR: agent.address };
+  const child = spawn(process.execPath, [join(checkout, "bin/drover"), "job", "stop", "a1", "a2", "a3"], { env });
+  let said = "";
+  child.stderr.on("data", (chunk: Buffer) => void (said += chunk.toString()));
+  child.stdout.once("data", () => child.kill("SIGINT"));
+  await once(child, "close");
+  expect([child.exitCode, said]).toEqual([1, expect.stringContaining('these jobs were not stopped: "a2", "a3"')]);
+});
+
 test("the error for a job in a datacenter without nodes says where to look", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "far", top: 'datacenters = ["mars"]' }));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
