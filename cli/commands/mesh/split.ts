@@ -39,14 +39,14 @@ export const command: Command = {
 const DEFAULT_WAIT = "30s";
 
 async function run(context: Context): Promise<number> {
-  const { flags, args, io } = context;
+  const { flags, args, io, signal } = context;
   const [service, ...shares] = args;
   const consul = consulOf(flags);
   const mesh = systemMesh(context.env, { level: "error", json: false });
   if (service === undefined) return failUsage(context, "This command takes a SERVICE and shares");
   if (flags.bool("clear")) {
     if (shares.length > 0) return failUsage(context, "-clear takes the SERVICE only");
-    const cleared = await runClear({ consul, service, force: flags.bool("force") }, mesh);
+    const cleared = await runClear({ consul, service, force: flags.bool("force"), signal }, mesh);
     if (!cleared.ok) return fail(context, "", cleared.failure);
     const lines = cleared.value.map((name) => `Cleared ${name}\n`);
     const effect = `All instances of ${service} get requests now, whatever their version\n`;
@@ -66,6 +66,7 @@ async function run(context: Context): Promise<number> {
       key: flags.text("subset-by") ?? "version",
       force: flags.bool("force"),
       waitMs: flags.bool("wait") ? waitNs / 1e6 : undefined,
+      signal,
     },
     mesh,
   );

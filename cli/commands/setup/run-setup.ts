@@ -55,6 +55,10 @@ async function change(context: Context, setup: Setup, keys: KeySource): Promise<
   if (!flags.bool("y") && !(process.stdin.isTTY && (await confirm(context, "Continue?"))))
     return fail(context, "", failure("cancelled", "Nothing was changed.", { hint: "confirm with -y" }));
   for (const resource of pending) {
+    if (context.signal.aborted) {
+      const message = `The command was interrupted before it could ${action} the ${resource.name}.`;
+      return fail(context, "", failure("cancelled", message, { hint: "run it again to continue" }));
+    }
     const done = await resource[action]();
     if (!done.ok)
       return fail(context, `Error: cannot ${action} the ${resource.name}: `, withAdvice(done.failure, setup, keys));

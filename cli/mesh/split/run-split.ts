@@ -3,6 +3,7 @@ import { parseShares, type Share } from "#core/mesh";
 import type { AddressFlags } from "#integrations/consul";
 import { checkServiceNames, connectConsul, type MeshContext, runRoot } from "#mesh/local";
 import { callersOf, type CallerState, checkNoCanary, clearSplit, endCanary, hasShares, split } from "#mesh/traffic";
+import { interruptible } from "./interruptible.ts";
 
 export interface SplitCommand {
   readonly consul: AddressFlags;
@@ -11,6 +12,7 @@ export interface SplitCommand {
   readonly key: string;
   readonly force: boolean;
   readonly waitMs: number | undefined;
+  readonly signal: AbortSignal;
 }
 
 /** The result of a split, and the state of the callers on this machine. */
@@ -41,7 +43,7 @@ export async function runSplit(command: SplitCommand, context: MeshContext): Pro
   const consul = await connectConsul(command.consul, context);
   if (!consul.ok) return consul;
   const { service, key, force, waitMs } = command;
-  const { transport } = consul.value;
+  const transport = interruptible(consul.value.transport, command.signal);
   const guard = force ? endCanary : checkNoCanary;
   const done = await split(transport, {
     service,
@@ -58,12 +60,12 @@ export async function runSplit(command: SplitCommand, context: MeshContext): Pro
 }
 
 export async function runClear(
-  command: Pick<SplitCommand, "consul" | "service" | "force">,
+  command: Pick<SplitCommand, "consul" | "service" | "force" | "signal">,
   context: MeshContext,
 ): Promise<Result<string[]>> {
   const consul = await connectConsul(command.consul, context);
   if (!consul.ok) return consul;
-  const { transport } = consul.value;
+  const transport = interruptible(consul.value.transport, command.signal);
   const { service, force } = command;
   const free = await (force ? endCanary : checkNoCanary)(transport, service);
   const cleared = free.ok ? await clearSplit(transport, service, force) : free;
