@@ -24,7 +24,13 @@ export function readRestartOptions({ flags, io }: Context): Result<RestartOption
   if (onError !== "ask" && onError !== "fail" && !(onError === "continue" && !flags.has("on-error")))
     return invalid("on-error", onError, 'valid options are "ask" and "fail"');
   const needsTerminal = '"ask" cannot be used when terminal is not interactive';
-  if (onError === "ask" && !io.isTerminal) return invalid("on-error", onError, needsTerminal);
+  if (onError === "ask" && !io.isTerminal)
+    return invalid(
+      "on-error",
+      onError,
+      needsTerminal,
+      "add -on-error=fail to stop at the first failure, or -yes to continue after it",
+    );
   if (batchWait.value === "ask" && !io.isTerminal) return invalid("batch-wait", "ask", needsTerminal);
   return ok({
     groups: flags.list("group"),
@@ -35,8 +41,8 @@ export function readRestartOptions({ flags, io }: Context): Result<RestartOption
   });
 }
 
-function invalid(flag: string, value: string, reason: string): Result<never> {
-  return err("invalid", `Invalid -${flag} value ${JSON.stringify(value)}: ${reason}`, { field: `-${flag}` });
+function invalid(flag: string, value: string, reason: string, hint?: string): Result<never> {
+  return err("invalid", `Invalid -${flag} value ${JSON.stringify(value)}: ${reason}`, { field: `-${flag}`, hint });
 }
 
 function readBatchSize(text: string): Result<RestartOptions["batchSize"]> {

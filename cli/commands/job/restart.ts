@@ -59,7 +59,11 @@ async function run(context: Context): Promise<number> {
   const wanted = args[0];
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
   const options = readRestartOptions(context);
-  if (!options.ok) return failUsage(context, options.failure.message);
+  if (!options.ok) {
+    const code = failUsage(context, options.failure.message);
+    if (options.failure.hint) hint(context, options.failure.hint);
+    return code;
+  }
   const found = await findJobToChange(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;

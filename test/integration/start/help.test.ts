@@ -23,6 +23,10 @@ test("`drover agent` refuses an argument that looks like a subcommand", () => {
   expect(run("agent", "stop")).toMatchObject({ code: 1, err: expect.stringContaining("takes no arguments") as string });
 });
 
+test("`job restart` without a terminal names the options that it needs", () => {
+  expect(run("job", "restart", "web").err).toMatch(/hint: .*-on-error=fail.*-yes/);
+});
+
 test.each([
   ["job rnu hello.hcl", 1, "`job rnu` is not a command of this version; did you mean `drover job run`?"],
   ["jbo run", 127, "`jbo run` is not a command of this version; did you mean `drover job run`?"],
