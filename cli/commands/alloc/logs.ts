@@ -1,7 +1,8 @@
 import { err, type Failure, ok, type Result } from "#core/base";
 import { type Allocation, KeptAllocation } from "#core/model";
 import { findJob } from "#cli/commands/job";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { canBeginId } from "#cli/render";
+import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { byJobFlags, chooseAllocation, missingArgument, taskOf } from "./find.ts";
 import { Tail, tailFlags, tailOf } from "./tail.ts";
 
@@ -32,7 +33,12 @@ async function run(context: Context): Promise<number> {
   const named = flags.text("task") ?? args[1];
   const alloc = await chooseAllocation(context, wanted, findJob);
   const source = alloc.ok ? alloc : await findKept(context, wanted, alloc.failure);
-  if (!source.ok) return fail(context, "", source.failure);
+  if (!source.ok) {
+    const code = fail(context, "", source.failure);
+    if (source.failure.code === "not_found" && !flags.bool("job") && !canBeginId(wanted))
+      hint(context, `\`drover job logs ${wanted}\` shows the logs of a job`);
+    return code;
+  }
   const task = taskOf(source.value, named);
   if (!task.ok) return fail(context, "Failed to validate task: ", task.failure);
   return print(context, source.value, task.value);

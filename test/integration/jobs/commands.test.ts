@@ -250,7 +250,8 @@ test("a job name given in place of an allocation id causes an error that suggest
   const { code, out } = await cli(agent.address, "alloc", "logs", "hello");
   expect([code, out]).toEqual([
     1,
-    'No allocation(s) with prefix or id "hello" found\nhint: `drover job allocs hello` lists the allocations of a job\n',
+    'No allocation(s) with prefix or id "hello" found\nhint: `drover job allocs hello` lists the allocations of a job\n' +
+      "hint: `drover job logs hello` shows the logs of a job\n",
   ]);
 });
 
