@@ -1,7 +1,7 @@
 # A web server in a container, on a port that Drover chooses. The node needs Docker.
 #
 #     bin/drover job run examples/container.drover.hcl
-#     bin/drover service info web
+#     bin/drover service info container
 
 variable "image" {
   type    = string
@@ -13,7 +13,7 @@ variable "greeting" {
   default = "hello"
 }
 
-job "web" {
+job "container" {
   group "web" {
     shutdown_delay = "1s"
 
@@ -24,7 +24,7 @@ job "web" {
     }
 
     service {
-      name     = "web"
+      name     = "container"
       provider = "nomad"
       port     = "http"
 

@@ -65,7 +65,7 @@ withDaemon("a web server on a dynamic port is scaled, updated and stopped", asyn
     );
   const answersAre = (wanted: string) =>
     until(`the instances answer ${wanted}`, async () => {
-      const instances = await node.agent.call<{ Address: string; Port: number }[]>("/v1/service/web");
+      const instances = await node.agent.call<{ Address: string; Port: number }[]>("/v1/service/container");
       const answers = instances.map(({ Address, Port }) =>
         fetch(`http://${Address}:${Port}`).then(
           (answer) => answer.text(),
@@ -76,11 +76,11 @@ withDaemon("a web server on a dynamic port is scaled, updated and stopped", asyn
     });
   await run("one");
   await answersAre("one\n");
-  await command(node, "job", "scale", "web", "3");
+  await command(node, "job", "scale", "container", "3");
   await answersAre("one\none\none\n");
   await run("two");
   await answersAre("two\n");
-  await command(node, "job", "stop", "web");
+  await command(node, "job", "stop", "container");
   await noContainers(node);
 });
 
