@@ -329,7 +329,7 @@ test("an unhealthy allocation is not summarised as running", () => {
 });
 
 test("a task that waits for its restart is explained with its exit code", () => {
-  const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }] as const;
+  const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
   expect(askAfter("running", events)).toEqual([
     "The job has a task that has exited.",
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
