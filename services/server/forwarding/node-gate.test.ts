@@ -11,16 +11,22 @@ function streamInto(written: Buffer[]): Duplex {
     written.push(message);
     done();
   };
-  return Object.assign(new Duplex({ objectMode: true, read: () => undefined, write }), { refuse: () => undefined });
+  return Object.assign(new Duplex({ objectMode: true, read: () => undefined, write }), {
+    refuse() {},
+    exemptBacklog() {},
+  });
 }
 
-test("a follower cancels the relay without ending it when the answer of a node breaks off", async () => {
+test.each([
+  ["breaks off", (node: Duplex) => node.destroy()],
+  ["is refused", (node: Duplex) => Object.assign(node, { refusal: "too large" }).push(null)],
+])("a follower cancels the relay without ending it when the answer of a node %s", async (_, cut) => {
   const relayed: Buffer[] = [];
   const [node, leader] = [streamInto([]), streamInto(relayed)];
   const route = { isAlone: false, reach: () => Promise.resolve(ok(leader)) } as unknown as LeaderRoute;
   new NodeGate(route, {} as never).accept("nodeCall", node as ByteStream);
   await once(leader, "pipe");
-  node.destroy();
+  cut(node);
   await once(leader, "close");
   expect([relayed, leader.writableEnded]).toEqual([[], false]);
 });

@@ -49,8 +49,12 @@ export class NodeGate {
     node.once("close", () => leader.destroy());
     leader.once("close", () => node.refuse("its connection to the leader has ended"));
     leader.pipe(node);
-    if (method === "nodeStream") this.#pipeInBatches(node, leader);
-    else node.pipe(leader);
+    if (method === "nodeStream") return this.#pipeInBatches(node, leader);
+    // The leader limits the answers of nodes, and ends those that it has not asked for.
+    if (method === "nodeCall") node.exemptBacklog();
+    // The leader would take an orderly end for a complete answer.
+    node.once("end", () => (node.refusal ? leader.destroy() : leader.end()));
+    node.pipe(leader, { end: false });
   }
 
   #pipeInBatches(stream: ByteStream, leader: Duplex): void {

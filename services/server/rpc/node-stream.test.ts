@@ -26,6 +26,8 @@ class Wire extends Duplex {
     super({ objectMode: true });
   }
 
+  exemptBacklog(): void {}
+
   override _read(): void {
     // `push` is called by the test.
   }
