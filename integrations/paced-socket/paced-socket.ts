@@ -19,7 +19,7 @@ const turns = new Turns(setImmediate, { countMax: Infinity, nowMs: () => perform
 
 /**
  * Passes the input of a connection on in short slices, for about 10 ms in each turn of the event loop. That time includes
- * everything that the listeners for `data` do, such as parsing. An end or an error follows the input before it.
+ * everything that the listeners for `data` do, such as parsing. A reset may discard input that still waits.
  */
 export class PacedSocket extends Duplex {
   readonly #socket: Duplex;
@@ -68,7 +68,7 @@ export class PacedSocket extends Duplex {
     this.#onWanted?.();
   }
 
-  /** Errors are left to the reading side, which first delivers what has arrived, and knows why a connection failed. */
+  /** Errors are left to the reading side, which knows why a connection failed. */
   override _writev(parts: readonly { readonly chunk: Buffer }[], done: Done): void {
     this.#socket.write(Buffer.concat(parts.map(({ chunk }) => chunk)), () => done());
   }
