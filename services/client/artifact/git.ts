@@ -9,7 +9,7 @@ import { allowedAddresses } from "./addresses.ts";
 import { helperUser, outputOf } from "./programs.ts";
 import type { Order } from "./protocol.ts";
 import { submoduleUrl } from "./source.ts";
-import { sshConfig } from "./ssh.ts";
+import { reachableAddress, sshConfig } from "./ssh.ts";
 import { overLimit, type Progress, textOf } from "./streams.ts";
 import { contentOf, type Tree } from "./tree.ts";
 
@@ -116,7 +116,9 @@ class Git {
   /** Checks that the host is allowed. For HTTP and ssh, it also pins git to the addresses that were checked. */
   async #allow(url: URL): Promise<void> {
     const found = await allowedAddresses(url, this.#order.settings);
-    if (url.protocol === "ssh:" && found[0]) this.#sshAddresses.set(url, found[0].address);
+    const forSsh = url.protocol === "ssh:" ? found.map(({ address }) => address) : [];
+    const pinned = await reachableAddress(forSsh, Number(url.port || 22));
+    if (pinned) this.#sshAddresses.set(url, pinned);
     if (!url.protocol.startsWith("http") || url.hostname.startsWith("[") || isIP(url.hostname)) return;
     const addresses = found.map(({ address, family }) => (family === 6 ? `[${address}]` : address));
     const port = url.port || (url.protocol === "https:" ? "443" : "80");
@@ -139,6 +141,7 @@ class Git {
       GIT_CONFIG_COUNT: String(this.#config.length),
       GIT_ALLOW_PROTOCOL: "http:https:ssh:git",
       GIT_TERMINAL_PROMPT: "0",
+      SHELL: "/bin/sh",
       HOME: this.#home,
     };
     return textOf(

@@ -1,3 +1,21 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+
+const CONNECT_MS = 3_000;
+const TRIED_ADDRESSES_MAX = 8;
+
+/** Chooses the first address that accepts a connection, because ssh can be pinned to only one. */
+export async function reachableAddress(addresses: readonly string[], port: number): Promise<string | undefined> {
+  for (const host of addresses.length > 1 ? addresses.slice(0, TRIED_ADDRESSES_MAX) : []) {
+    const socket = connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS) }).on("error", () => undefined);
+    const connected = await once(socket, "connect").catch(() => undefined);
+    socket.destroy();
+    if (connected) return host;
+  }
+  // The node's configuration may name a jump host or another port.
+  return addresses[0];
+}
+
 /**
  * Returns a configuration that makes ssh connect to the checked address of each URL, because a second lookup could give
  * another address. The first value of a setting counts, so the node's own rules win. Other hosts are left alone,
