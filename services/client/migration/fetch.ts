@@ -14,7 +14,7 @@ import {
 } from "#core/base";
 import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
 import { isDiskFull, removeTree, syncTree } from "#client/task";
-import { sleep, timeLimit } from "#client/waiting";
+import { sleep } from "#client/waiting";
 import { DiskWriter, type Received } from "./receive.ts";
 
 const SILENCE_MS = 60_000;
@@ -143,14 +143,14 @@ async function* framesWithTimeout(fetch: Fetch, deadlineMs: number): AsyncGenera
   const { clock, timers, signal } = fetch;
   const call = new AbortController();
   const hangUp = (): void => call.abort();
-  let silence = timeLimit(timers, SILENCE_MS, hangUp);
+  let silence = timers.after(SILENCE_MS, hangUp);
   signal.addEventListener("abort", hangUp);
   try {
     for await (const frame of fetch.open(call.signal)) {
       silence.cancel();
       if (signal.aborted || clock.monotonicMs() >= deadlineMs) return;
       yield frame;
-      silence = timeLimit(timers, SILENCE_MS, hangUp);
+      silence = timers.after(SILENCE_MS, hangUp);
     }
   } finally {
     silence.cancel();
