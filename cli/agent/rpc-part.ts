@@ -63,6 +63,7 @@ export async function openRpc(
     http: (stream) => tunnel.accept(stream),
     peer: (stream) => void peers.accept(stream),
     timers,
+    logger: log,
     tls: rpcTls,
     connectionsPerAddress: options.rpcConnectionsPerAddress,
   });

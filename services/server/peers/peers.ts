@@ -142,6 +142,7 @@ export class Peers {
     if (!proven.ok) return stream.refuse(proven.failure.message);
     const caller = proven.value.hello;
     if (this.#isKeptApart(caller, caller.service)) return stream.refuse(OTHER_CLUSTER);
+    stream.trustConnection();
     if (this.#isOfOtherRegion(caller)) this.#admit(stream, proven.value);
     else this.#remember(caller);
     const service = this.#services.get(caller.service);

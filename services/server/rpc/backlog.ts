@@ -4,21 +4,26 @@ import { type MemoryPort, sizeOf } from "./message-reader.ts";
 /** A backlog of this size needs no quota, so that floods of others cannot end the stream of an ordinary node. */
 const INCLUDED_BYTES = 16 * 1024;
 const FULL_BYTES = 64 * 1024;
-/** Node.js and the window of HTTP/2 let about this much more arrive after a stream has been paused. */
-const AFTER_PAUSE_BYTES = 96 * 1024;
+/** Waiting pieces are joined up to this size, because each piece takes memory apart from its bytes. */
+const JOINED_BYTES_MAX = 1024;
 
 /** The bytes of a stream that have arrived and are not divided into messages yet. */
 export class Backlog {
-  readonly #memory: MemoryPort;
-  /** If this is set, only the flow control of the stream limits the backlog. */
-  isExempt = false;
+  #memory: MemoryPort | undefined;
   #pieces: Buffer[] = [];
   #offset = 0;
   #bytes = 0;
   #chargedBytes = 0;
 
-  constructor(memory: MemoryPort) {
-    this.#memory = beyond(INCLUDED_BYTES, memory);
+  /** Without a quota, only the flow control of the stream limits the backlog. */
+  constructor(memory: MemoryPort | undefined) {
+    this.#memory = memory && beyond(INCLUDED_BYTES, memory);
+  }
+
+  /** Stops using the quota. */
+  exempt(): void {
+    this.#releaseAll();
+    this.#memory = undefined;
   }
 
   /** The number of bytes that `take` can return at once. It is 0 only if the backlog is empty. */
@@ -40,14 +45,11 @@ export class Backlog {
    * would keep a whole network packet in memory.
    */
   keep(): boolean {
-    const last = this.#pieces.pop();
-    if (!last) return true;
-    const copy = Buffer.allocUnsafeSlow(last.length);
-    last.copy(copy);
-    this.#pieces.push(copy);
-    if (this.isExempt) return true;
-    const more = Math.max(0, this.#bytes + (this.isFull ? AFTER_PAUSE_BYTES : 0) - this.#chargedBytes);
-    if (!this.#memory.take(more)) return false;
+    if (this.#pieces.length === 0) return true;
+    const lastTwo = this.#pieces.slice(-2);
+    this.#replaceWithCopy(lengthOf(lastTwo) <= JOINED_BYTES_MAX ? lastTwo : lastTwo.slice(-1));
+    const more = Math.max(0, this.#bytes - this.#chargedBytes);
+    if (this.#memory?.take(more) === false) return false;
     this.#chargedBytes += more;
     return true;
   }
@@ -65,8 +67,28 @@ export class Backlog {
   }
 
   clear(): void {
-    if (this.#chargedBytes > 0) this.#memory.release(this.#chargedBytes);
+    this.#releaseAll();
     this.#pieces = [];
-    this.#offset = this.#bytes = this.#chargedBytes = 0;
+    this.#offset = this.#bytes = 0;
   }
+
+  #replaceWithCopy(last: readonly Buffer[]): void {
+    const copy = Buffer.allocUnsafeSlow(lengthOf(last));
+    let at = 0;
+    for (const piece of last) {
+      at += piece.copy(copy, at);
+      this.#bytes -= sizeOf(piece);
+    }
+    this.#pieces.length -= last.length;
+    this.add(copy);
+  }
+
+  #releaseAll(): void {
+    if (this.#chargedBytes > 0) this.#memory?.release(this.#chargedBytes);
+    this.#chargedBytes = 0;
+  }
+}
+
+function lengthOf(pieces: readonly Buffer[]): number {
+  return pieces.reduce((sum, { length }) => sum + length, 0);
 }

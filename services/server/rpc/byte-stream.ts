@@ -3,7 +3,9 @@ import { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
 import { Backlog } from "./backlog.ts";
+import { CallInput } from "./call-input.ts";
 import { closeCall } from "./close-call.ts";
+import type { FrameMeter } from "./frame-limits.ts";
 import { beyond } from "./memory.ts";
 import { framed, headOf, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
 import type { TakeTurn } from "./message-turns.ts";
@@ -24,7 +26,6 @@ const MESSAGE_MS = 30_000;
 const STATUS_LENGTH_MAX = 1000;
 /** Longer messages are sent without a copy, which would double the memory that a slow reader occupies. */
 const COPIED_BYTES = 16 * 1024;
-const unlimited: MemoryPort = { take: () => true, release: () => undefined };
 
 type Done = (error?: Error | null) => void;
 
@@ -37,6 +38,7 @@ export interface ByteStreamOptions {
   /** The quota for input that has to wait. Without it, only the flow control of each stream limits that input. */
   readonly backlogMemory?: MemoryPort;
   readonly takeTurn?: TakeTurn;
+  readonly frames?: FrameMeter;
   /** `write` returns false once this many messages are unsent. */
   readonly writableHighWaterMark?: number;
 }
@@ -55,6 +57,8 @@ export class ByteStream extends Duplex {
   readonly connection: object;
   readonly #shared: MemoryPort;
   readonly #call: ServerHttp2Stream;
+  readonly #input: CallInput;
+  readonly #frames: FrameMeter | undefined;
   readonly #timers: Timers;
   readonly #reader: MessageReader;
   /** The size of the messages that nobody has read yet. */
@@ -78,7 +82,7 @@ export class ByteStream extends Duplex {
   private constructor(call: ServerHttp2Stream, options: ByteStreamOptions) {
     super({ objectMode: true, readableHighWaterMark: 1, writableHighWaterMark: options.writableHighWaterMark });
     const { remoteAddress, memory, timers, serverRegions = [] } = options;
-    this.#backlog = new Backlog(options.backlogMemory ?? unlimited);
+    this.#backlog = new Backlog(options.backlogMemory);
     this.#takeTurn = options.takeTurn;
     this.remoteAddress = remoteAddress;
     this.serverRegions = serverRegions;
@@ -86,16 +90,16 @@ export class ByteStream extends Duplex {
     this.memory = beyond(INCLUDED_BYTES, memory);
     this.#shared = memory;
     this.#call = call;
+    this.#input = new CallInput(call, (piece) => this.#received(piece));
+    this.#frames = options.frames;
     this.#timers = timers;
     this.#reader = new MessageReader(this.memory, REQUEST_BYTES_MAX);
     call.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     call
-      .on("data", (piece: Buffer) => this.#received(piece))
       .on("end", () => this.#ended())
       .on("wantTrailers", () => this.#sendStatus())
       .on("error", () => undefined)
       .on("close", () => this.#closed());
-    call.pause();
     this.on("resume", () => this.#advance());
     this.on("newListener", (event) => event === "readable" && process.nextTick(() => this.#advance()));
   }
@@ -119,9 +123,14 @@ export class ByteStream extends Duplex {
     this.#takeTurn = undefined;
   }
 
+  /** Lifts the limits on the frames of the whole connection. The caller must have proved that it is a server. */
+  trustConnection(): void {
+    this.#frames?.trust();
+  }
+
   /** Lets input wait without a quota. The caller must limit the number of such streams. */
   exemptBacklog(): void {
-    this.#backlog.isExempt = true;
+    this.#backlog.exempt();
   }
 
   /** The reason why this side has ended the stream, if it has. Its input is then incomplete. */
@@ -134,7 +143,7 @@ export class ByteStream extends Duplex {
     this.#isWanted = true;
     // A message that is pushed within `_read` is handled later, and thus outside its turn.
     if (this.#backlog.nextBytes > 0) process.nextTick(() => this.#advance());
-    else this.#call.resume();
+    else this.#input.resume();
   }
 
   override _write(message: Buffer, _encoding: BufferEncoding, done: Done): void {
@@ -169,12 +178,13 @@ export class ByteStream extends Duplex {
   }
 
   #received(piece: Buffer): void {
+    if (this.#frames?.admit("pieces") === false) return;
     // Discard anything that the caller sends after a refusal.
     if (!this.#isReading || this.#status.code !== OK || piece.length === 0) return;
     this.#backlog.add(piece);
     this.#advance();
     if (!this.#backlog.keep()) this.#refuseInput("too many messages from this address are waiting to be read");
-    else if (this.#backlog.isFull) this.#call.pause();
+    else if (this.#backlog.isFull) this.#input.pause();
   }
 
   #refuseInput(reason: string): void {
@@ -203,7 +213,7 @@ export class ByteStream extends Duplex {
     this.#isAdvancing = false;
     if (this.#backlog.nextBytes > 0) return;
     if (this.#hasAllInput) this.#stopReading();
-    else this.#call.resume();
+    else this.#input.resume();
   }
 
   #useTurn(): void {

@@ -65,7 +65,7 @@ test("the requests of a caller wait while it does not read the answers", async (
 test("requests that wait are limited for all streams of a connection together", async () => {
   const open = await connection();
   const calls: ClientHttp2Stream[] = [];
-  while (calls.length < 300) {
+  while (calls.length < 600) {
     const [call, stream] = await open();
     stream.once("data", () => stream.pause());
     calls.push(call.resume());

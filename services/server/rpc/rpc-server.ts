@@ -1,10 +1,11 @@
 import { constants, createServer as createHttp2Server, type Http2Server, type ServerHttp2Session } from "node:http2";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { callerInShare, callerOf, CallerQuota } from "#core/api";
-import { err, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import { err, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import { methods, OWN_REQUESTS_HEADER, SHARE_HEADER } from "#core/rpc";
 import { ByteStream } from "./byte-stream.ts";
 import { closeCall } from "./close-call.ts";
+import { FrameLimits } from "./frame-limits.ts";
 import { RpcMemory } from "./memory.ts";
 import { MessageTurns } from "./message-turns.ts";
 
@@ -17,6 +18,7 @@ const CONNECTIONS_RESERVE = { each: 16, all: 2048 };
 /** The maximum number of streams in one connection. */
 const STREAMS_MAX = 1000;
 const HEADER_BYTES_MAX = 8192;
+const WARNING_INTERVAL_MS = 60_000;
 /** The gRPC status code for an unknown method. */
 const UNIMPLEMENTED = 12;
 
@@ -34,6 +36,7 @@ export interface RpcServerOptions {
       }
     | undefined;
   readonly timers: Timers;
+  readonly logger?: Logger;
   /** The setting `limits.rpc_max_conns_per_client`. With 0, only the limit on all connections applies. */
   readonly connectionsPerAddress: number;
 }
@@ -58,8 +61,10 @@ export class RpcServer {
   readonly #backlogMemory = new RpcMemory();
   readonly #turns = new MessageTurns();
   readonly #peerTurns = new MessageTurns();
+  readonly #frames = new FrameLimits();
   readonly #http2: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();
+  #nextWarningMs = 0;
 
   constructor(options: RpcServerOptions) {
     this.#options = options;
@@ -121,21 +126,32 @@ export class RpcServer {
       backlogMemory: this.#backlogMemory.connection(remoteAddress),
       writableHighWaterMark: 2,
     };
+    const frames = this.#frames.connection(remoteAddress, () => this.#endFlood(session, remoteAddress));
     this.#sessions.add(session);
     session.once("close", () => this.#sessions.delete(session));
     keepAlive(session, timers);
     session.on("stream", (call, headers) => {
       const method = methodsByPath.get(headers[":path"] ?? "");
       call.on("error", () => undefined);
+      if (!frames.admit("streams")) return;
       if (method === undefined || (method !== "peer" && !isOwnAgent))
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
       const limits = method === "peer" ? peerLimits : nodeLimits;
       const share = OWN_REQUESTS_HEADER in headers ? "node" : headers[SHARE_HEADER];
       const caller = method === "http" ? callerInShare(remoteAddress, share) : remoteAddress;
-      const stream = ByteStream.accept(call, { remoteAddress: caller, ...limits, timers, serverRegions });
+      const stream = ByteStream.accept(call, { remoteAddress: caller, ...limits, frames, timers, serverRegions });
       if (stream === undefined) return closeCall(call, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
     });
+  }
+
+  #endFlood(session: ServerHttp2Session, address: string): void {
+    // With any other code, Node.js would send frames while it reads one, which is unsafe (see `closeCall`).
+    session.destroy(new Error("the connection sent a flood"), constants.NGHTTP2_CANCEL);
+    if (performance.now() < this.#nextWarningMs) return;
+    this.#nextWarningMs = performance.now() + WARNING_INTERVAL_MS;
+    const message = `closing RPC connections from ${address}, which sends a flood; if this goes on, block the address`;
+    this.#options.logger?.log("warn", message, { address });
   }
 }
 

@@ -180,6 +180,8 @@ export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> 
 
   skipTurns(): void {}
 
+  trustConnection(): void {}
+
   exemptBacklog(): void {}
 
   cancel(): void {
