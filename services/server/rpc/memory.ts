@@ -13,6 +13,10 @@ const TOTAL_BYTES_MAX = 512 * MIB;
 /** Further memory for addresses that use little, so that nodes can connect while a few addresses use up the rest. */
 const RESERVE_BYTES = { each: 2 * MIB, all: 128 * MIB };
 
+/** The limits on messages that wait for nodes to read them. One large job is sent to every node that runs it. */
+const UNSENT_ADDRESS_BYTES_MAX = 512 * MIB;
+const UNSENT_TOTAL_BYTES_MAX = 1024 * MIB;
+
 /** Limits the memory that the callers of the RPC server use. */
 export class RpcMemory {
   readonly #quota = new CallerQuota(ADDRESS_BYTES_MAX, TOTAL_BYTES_MAX, RESERVE_BYTES);
@@ -35,6 +39,18 @@ export class RpcMemory {
   }
 }
 
+/** Limits the memory of messages that nodes have not read yet. */
+export class UnsentMemory {
+  readonly #quota = new CallerQuota(UNSENT_ADDRESS_BYTES_MAX, UNSENT_TOTAL_BYTES_MAX, RESERVE_BYTES);
+
+  of(address: string): MemoryPort {
+    return {
+      take: (bytes) => this.#quota.take(address, bytes),
+      release: (bytes) => this.#quota.release(address, bytes),
+    };
+  }
+}
+
 /** Returns a quota that charges `shared` only for the memory that exceeds `includedBytes`. */
 export function beyond(includedBytes: number, shared: MemoryPort): MemoryPort {
   let heldBytes = 0;
@@ -47,7 +63,8 @@ export function beyond(includedBytes: number, shared: MemoryPort): MemoryPort {
       return true;
     },
     release: (bytes) => {
-      shared.release(charged(heldBytes) - charged(heldBytes - bytes));
+      const less = charged(heldBytes) - charged(heldBytes - bytes);
+      if (less > 0) shared.release(less);
       heldBytes -= bytes;
     },
   };

@@ -7,6 +7,7 @@ import { empty } from "#core/schema";
 import { type AllocationBatch, RpcLink } from "#client/link";
 import { ManualTime, MemoryLogger } from "#test/clients";
 import { sampleJob, sampleNode } from "#test/models";
+import { UnsentMemory } from "./memory.ts";
 import { NodeStream } from "./node-stream.ts";
 import type { NodesPort } from "./ports.ts";
 
@@ -72,7 +73,8 @@ class SlowNetwork {
       clock.after(this.#busyUntilMs - clock.monotonicMs(), () => this.isCut || near.push(bytes));
     });
     const extras = { memory: { take: () => true, release() {} }, refuse: (text: string) => this.refusals.push(text) };
-    new NodeStream(Object.assign(far, extras) as never, { nodes, region: "global" } as never, () => nothing).start();
+    const options = { nodes, region: "global", unsentMemory: new UnsentMemory() };
+    new NodeStream(Object.assign(far, extras) as never, options as never, () => nothing).start();
     this.connections++;
     return Object.assign(near, { cancel() {} });
   }

@@ -1,8 +1,10 @@
 import type { Writable } from "node:stream";
+import { err, type Result } from "#core/base";
 import { NodeDown } from "#core/rpc";
 import { empty } from "#core/schema";
 import { encodeBinary, encodeShortLived } from "#core/wire";
-import { sizeOf } from "./message-reader.ts";
+import { beyond } from "./memory.ts";
+import { type MemoryPort, sizeOf } from "./message-reader.ts";
 
 /** Longer messages are sent in pieces, and the node is asked for a receipt whenever this much has been sent. */
 const PIECE_BYTES = 32 * 1024;
@@ -16,6 +18,18 @@ const QUEUED_MAX = 4096;
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 /** While answers of this size are unsent, no further requests are read. */
 const UNSENT_ANSWER_BYTES_MAX = 4 * 1024;
+/** This much needs no shared memory, so that heartbeats and ordinary changes get through when others have used it up. */
+const INCLUDED_BYTES = 64 * 1024;
+
+const UNREAD = err("too_many", "the node reads its messages too slowly");
+const NO_MEMORY = err("too_many", "the server holds too many messages that nodes have not read yet");
+
+interface OutboxPorts {
+  readonly memory: MemoryPort;
+  /** Ends the stream and closes the outbox. When the node connects again, it receives all its allocations. */
+  readonly giveUp: (reason: Result<never>) => void;
+  readonly answerSent: () => void;
+}
 
 interface Queued {
   readonly messages: Uint8Array[];
@@ -31,22 +45,23 @@ export class NodeOutbox {
   /** Whether the node joins pieces and sends receipts. Older clients get everything at once. */
   isPaced = false;
   readonly #stream: Writable;
-  readonly #tooSlow: () => void;
+  readonly #ports: OutboxPorts;
+  readonly #memory: MemoryPort;
+  #chargedBytes = 0;
   #queue: Queued[] = [];
   #queuedBytes = 0;
   #unsentBytes = 0;
   #unsentAnswerBytes = 0;
-  readonly #answerSent: () => void;
   /** The length of the part of the first queued message that has been sent. */
   #offset = 0;
   #bytesSinceReceipt = 0;
   #missingReceipts = 0;
   #isClosed = false;
 
-  constructor(stream: Writable, tooSlow: () => void, answerSent: () => void = () => undefined) {
-    this.#answerSent = answerSent;
+  constructor(stream: Writable, ports: OutboxPorts) {
     this.#stream = stream;
-    this.#tooSlow = tooSlow;
+    this.#ports = ports;
+    this.#memory = beyond(INCLUDED_BYTES, ports.memory);
   }
 
   /** Answers that wait behind allocations do not count, because a node on a slow network must still be heard. */
@@ -65,12 +80,13 @@ export class NodeOutbox {
 
   sendInOrder(downs: readonly Partial<NodeDown>[]): void {
     if (this.#isClosed) return;
-    if (this.#isFullFor(downs)) return this.#tooSlow();
+    if (this.#isFullFor(downs)) return this.#ports.giveUp(UNREAD);
     if (!this.isPaced) return downs.forEach((down) => this.sendNow(down));
     const messages = downs.map((down) => this.#encode(down));
     const bytes = messages.reduce((sum, { length }) => sum + length, 0);
     this.#queue.push({ messages, bytes });
     this.#queuedBytes += bytes;
+    this.#updateCharge();
     this.#flush();
   }
 
@@ -82,6 +98,14 @@ export class NodeOutbox {
   close(): void {
     this.#isClosed = true;
     this.#queue = [];
+    this.#updateCharge();
+  }
+
+  #updateCharge(): void {
+    const moreBytes = (this.#isClosed ? 0 : this.#queuedBytes + this.#unsentBytes) - this.#chargedBytes;
+    if (moreBytes <= 0) this.#memory.release(-moreBytes);
+    else if (!this.#memory.take(moreBytes)) return this.#ports.giveUp(NO_MEMORY);
+    this.#chargedBytes += moreBytes;
   }
 
   #isFullFor([first]: readonly Partial<NodeDown>[]): boolean {
@@ -123,15 +147,17 @@ export class NodeOutbox {
 
   #write(bytes: Uint8Array, isAnswer = false): void {
     if (this.#isClosed) return;
-    if (this.#stream.writableLength >= UNSENT_MAX) return this.#tooSlow();
+    if (this.#stream.writableLength >= UNSENT_MAX) return this.#ports.giveUp(UNREAD);
     const size = sizeOf(bytes);
     this.#unsentBytes += size;
     if (isAnswer) this.#unsentAnswerBytes += size;
     this.#stream.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), () => {
       this.#unsentBytes -= size;
+      this.#updateCharge();
       if (!isAnswer) return;
       this.#unsentAnswerBytes -= size;
-      this.#answerSent();
+      this.#ports.answerSent();
     });
+    this.#updateCharge();
   }
 }

@@ -9,6 +9,7 @@ import { ManualTime, MemoryLogger } from "#test/clients";
 import { sampleJob } from "#test/models";
 import { until } from "#test/support";
 import type { ByteStream } from "./byte-stream.ts";
+import { UnsentMemory } from "./memory.ts";
 import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";
 import { NodeStreams } from "./node-streams.ts";
@@ -20,6 +21,7 @@ class Wire extends Duplex {
   readonly memory: MemoryPort = { take: () => true, release: () => undefined };
   /** Whether the node reads what it is sent. */
   isReading = true;
+  readonly remoteAddress = "192.0.2.1";
   refusal: string | undefined;
 
   constructor() {
@@ -51,11 +53,20 @@ class Wire extends Duplex {
 
 const credentials = { nodeId: "n", secretId: new Secret("s") };
 
-function serve(nodes: Partial<NodesPort>): { readonly wire: Wire; readonly logged: string[]; stream: NodeStream } {
+function serve(
+  nodes: Partial<NodesPort>,
+  unsentMemory = new UnsentMemory(),
+): { readonly wire: Wire; readonly logged: string[]; stream: NodeStream } {
   const wire = new Wire();
   const logged: string[] = [];
   const logger: Logger = { log: (_, message) => void logged.push(message), child: () => logger };
-  const options = { nodes: nodes as NodesPort, identities: {} as IdentitiesPort, region: "global", logger };
+  const options = {
+    nodes: nodes as NodesPort,
+    identities: {} as IdentitiesPort,
+    region: "global",
+    logger,
+    unsentMemory,
+  };
   const stream = new NodeStream(wire as unknown as ByteStream, options, () => ({ [Symbol.dispose]: () => undefined }));
   stream.start();
   return { wire, logged, stream };
@@ -102,6 +113,30 @@ test("allocations that a node does not read cannot fill the server's memory", as
   for (let index = 1; index <= 100; index++)
     push?.({ index, isFull: true, regionId: "", changed: [{ job, allocation }], removed: [] });
   expect(wire.writableLength).toBeLessThan(40);
+});
+
+test("unread allocations are limited for all nodes together, and an ended stream returns its share", async () => {
+  const memory = new UnsentMemory();
+  // This leaves room for two of the lists.
+  expect(memory.of("192.0.2.1").take(510 * 1024 * 1024)).toBe(true);
+  const job = sampleJob({ meta: { large: "x".repeat(900 * 1024) } });
+  const changed = [{ job, allocation: empty(PushedAllocation, { desiredStatus: "run", clientStatus: "pending" }) }];
+  const connect = async () => {
+    const watched = serve({ watch }, memory);
+    watched.wire.isReading = false;
+    watched.wire.call(1, { watch: credentials });
+    await until("the list is sent", () => watched.wire.answers[0]);
+    return watched;
+  };
+  const watch: NodesPort["watch"] = async (_node, _secret, push) => {
+    push({ index: 1, isFull: true, regionId: "", changed, removed: [] });
+    return ok({ [Symbol.dispose]: () => undefined });
+  };
+  const [first, second, third] = [await connect(), await connect(), await connect()];
+  expect([first.wire.refusal, second.wire.refusal]).toEqual([undefined, undefined]);
+  expect(third.wire.refusal).toContain("too many messages that nodes have not read");
+  first.stream.end(ok(undefined));
+  expect((await connect()).wire.refusal).toBeUndefined();
 });
 
 /** A server to which agents connect with the same credentials. `renewals` grows whenever it renews the lease. */

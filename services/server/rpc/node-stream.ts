@@ -12,6 +12,7 @@ import {
 } from "#core/rpc";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
+import type { UnsentMemory } from "./memory.ts";
 import { NodeOutbox } from "./node-outbox.ts";
 import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
@@ -21,9 +22,6 @@ import type { IdentitiesPort, NodesPort } from "./ports.ts";
  */
 const CALLS_AT_ONCE_MAX = 16;
 
-/** Ends the stream of a slow node. When the node connects again, it receives all its allocations. */
-const UNREAD = err("too_many", "the node reads its messages too slowly");
-
 export interface NodeStreamOptions {
   readonly nodes: NodesPort;
   readonly identities: IdentitiesPort;
@@ -31,6 +29,7 @@ export interface NodeStreamOptions {
   readonly servers?: () => readonly string[] | undefined;
   readonly region: string;
   readonly logger: Logger;
+  readonly unsentMemory: UnsentMemory;
   /** Resolves when a heartbeat may be handled. It returns undefined if the heartbeat need not wait. */
   readonly heartbeatTurn?: () => Promise<void> | undefined;
   /** Succeeds when the stream may act as the node, and fails if another agent does so. */
@@ -61,11 +60,11 @@ export class NodeStream {
     proven: (nodeId: string, stream: NodeStream) => Disposable,
   ) {
     this.#stream = stream;
-    this.#outbox = new NodeOutbox(
-      stream,
-      () => this.end(UNREAD),
-      () => this.#regulate(),
-    );
+    this.#outbox = new NodeOutbox(stream, {
+      memory: options.unsentMemory.of(stream.remoteAddress),
+      giveUp: (reason) => this.end(reason),
+      answerSent: () => this.#regulate(),
+    });
     this.#options = options;
     this.#proven = proven;
   }

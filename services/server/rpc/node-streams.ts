@@ -2,6 +2,7 @@ import { err, ok, type Random, type Result, type Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import { answerBundles } from "./bundled-heartbeats.ts";
 import type { ByteStream } from "./byte-stream.ts";
+import { UnsentMemory } from "./memory.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeClaims } from "./node-claims.ts";
 import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
@@ -10,14 +11,14 @@ import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
 const GROUPED_NODES_MIN = 500;
 const GROUP_MS = 100;
 
-export interface NodeStreamsOptions extends NodeStreamOptions {
+export interface NodeStreamsOptions extends Omit<NodeStreamOptions, "unsentMemory"> {
   readonly timers: Timers;
   readonly random: Random;
 }
 
 /** The streams of the nodes that are connected to this server. */
 export class NodeStreams {
-  readonly #options: NodeStreamsOptions;
+  readonly #options: NodeStreamsOptions & NodeStreamOptions;
   readonly #byNode = new Map<string, NodeStream>();
   readonly #calls: NodeCalls;
   #heartbeatTurn: Promise<void> | undefined;
@@ -27,6 +28,7 @@ export class NodeStreams {
     const claims = new NodeClaims(options, this.#calls);
     this.#options = {
       ...options,
+      unsentMemory: new UnsentMemory(),
       heartbeatTurn: () => this.#nextHeartbeatTurn(),
       claim: (credentials, stream) => claims.claim(credentials, stream),
     };
