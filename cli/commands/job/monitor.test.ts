@@ -41,6 +41,25 @@ test("succeeds once the allocations have run steadily for a while", async () => 
   expect(await monitorEvaluation(contextOf([running]).context, "e", false)).toBe(0);
 });
 
+describe("a task that has failed after three seconds and was restarted", () => {
+  const events = (["Started", "Terminated", "Started"] as const).map((type, at) =>
+    empty(TaskEvent, { type, timeMs: 3000 * at }),
+  );
+  const taskStates = { main: empty(TaskState, { state: "running", restarts: 1, events }) };
+  const again = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running", taskStates });
+
+  test("fails the command if it fails in the same way again", async () => {
+    const waiting = { ...again, taskStates: { main: { ...taskStates.main, state: "pending" } } };
+    const delay = Array.from({ length: 15 }, () => waiting);
+    const lists = [...delay, again, again, again, again, { ...again, clientStatus: "failed" }].map((alloc) => ok([alloc]));
+    expect(await monitorEvaluation(contextOf(lists).context, "e", false)).toBe(1);
+  });
+
+  test("counts as working once it has run much longer", async () => {
+    expect(await monitorEvaluation(contextOf([ok([again])]).context, "e", false)).toBe(0);
+  });
+});
+
 test("keeps monitoring when the agent answers again after a restart", async () => {
   const away = err("unavailable", "connection refused");
   const { context, written } = contextOf([running, away, away, away, running]);

@@ -25,6 +25,8 @@ export const EXIT_NOT_PLACED = 2;
 const CALM_MS = 2000;
 /** The maximum wait for allocations to settle. It is long enough for a failing task to use up its default restarts. */
 const SETTLE_MS_MAX = 90_000;
+/** A longer run counts as this long, so that a task that recovers can prove it within the maximum wait. */
+const PREVIOUS_RUN_MS_MAX = 15_000;
 const NO_NODE_HINT =
   "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows the datacenter and pool of each node";
 const NO_DRIVER_HINT =
@@ -34,7 +36,7 @@ const NO_DRIVER_HINT =
 interface Seen {
   readonly clientStatus: ClientStatus;
   readonly restarts: number;
-  /** The time at which the status or the number of restarts last changed. */
+  /** The time at which the status or the number of restarts last changed, or a task last waited for its restart. */
   readonly sinceMs: number;
 }
 
@@ -198,14 +200,12 @@ class Monitor {
     return EXIT_FAILED;
   }
 
-  #isSettled({ id, desiredStatus, clientStatus, taskStates }: AllocListStub): boolean {
+  #isSettled({ id, createIndex, desiredStatus, clientStatus, taskStates }: AllocListStub): boolean {
     if (desiredStatus !== "run") return true;
     if (clientStatus === "pending") return false;
     if (clientStatus !== "running") return true;
-    const isWaiting = Object.values(taskStates ?? {}).some(
-      ({ state, restarts }) => state === "pending" && restarts > 0,
-    );
-    return !isWaiting && this.#context.nowMs() - (this.#seen.get(id)?.sinceMs ?? 0) >= CALM_MS;
+    const calmMs = CALM_MS + (createIndex < this.#createIndex ? 0 : 2 * previousRunMs(taskStates));
+    return !awaitsRestart(taskStates) && this.#context.nowMs() - (this.#seen.get(id)?.sinceMs ?? 0) >= calmMs;
   }
 
   #reportFailed(failed: readonly AllocListStub[], total: number): void {
@@ -252,7 +252,7 @@ class Monitor {
   #restarts(alloc: AllocListStub, known: Seen | undefined): void {
     const { id, clientStatus, taskStates } = alloc;
     const restarts = restartsOf(alloc);
-    if (known?.clientStatus === clientStatus && known.restarts === restarts) return;
+    if (known?.clientStatus === clientStatus && known.restarts === restarts && !awaitsRestart(taskStates)) return;
     this.#remember(alloc);
     const failure = restarts > (known?.restarts ?? 0) ? lastFailure(taskStates) : undefined;
     if (failure !== undefined && clientStatus !== "failed")
@@ -309,9 +309,22 @@ function hasWorked({ jobType, taskStates, modifyTimeMs }: AllocListStub): boolea
   });
 }
 
+/** The longest time for which a task has run before its restart. Its next attempt is likely to fail just as late. */
+function previousRunMs(taskStates: AllocListStub["taskStates"]): number {
+  const durations = Object.values(taskStates ?? {}).map(({ state, events }) => {
+    const [start, exit] = (events ?? []).filter(({ type }) => type === "Started" || type === "Terminated").slice(-3);
+    return state === "running" && start && exit?.type === "Terminated" ? exit.timeMs - start.timeMs : 0;
+  });
+  return Math.min(Math.max(0, ...durations), PREVIOUS_RUN_MS_MAX);
+}
+
 /** Whether this is the evaluation that the scheduler keeps pending while allocations wait for their predecessors. */
 function isPredecessorCheck({ triggeredBy, previousEval }: Evaluation): boolean {
   return triggeredBy === "max-disconnect-timeout" && previousEval !== "";
+}
+
+function awaitsRestart(taskStates: AllocListStub["taskStates"]): boolean {
+  return Object.values(taskStates ?? {}).some(({ state, restarts }) => state === "pending" && restarts > 0);
 }
 
 function restartsOf({ taskStates }: AllocListStub): number {
