@@ -488,7 +488,7 @@ export { AutopilotConfiguration } from "./autopilot.ts";
 export { type Outage, outagesOf, withOutages } from "./outages.ts";
 export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";
 export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";
-export { failureText, lastFailure, lastTrouble, type TaskFailure } from "./task-failures.ts";
+export { failureText, lastFailure, lastTrouble, startObstacle, type TaskFailure } from "./task-failures.ts";
 export { type LogTail, Timeline, type TimelineEvent } from "./timeline.ts";
 export * from "./proxy-task.ts";
 export * from "./mesh.ts";

@@ -2,6 +2,15 @@ import type { TaskEvent, TaskState } from "./task-state.ts";
 
 type TaskStates = Readonly<Record<string, TaskState>> | null;
 
+/** The types of the events that say why a task cannot start. Problems with Vault and Consul appear as hook messages. */
+const OBSTACLE_TYPES = new Set([
+  "Template",
+  "Setup Failure",
+  "Driver Failure",
+  "Task hook message",
+  "Task hook failed",
+]);
+
 export interface TaskFailure {
   readonly task: string;
   readonly event: TaskEvent;
@@ -22,6 +31,12 @@ export function lastFailure(states: TaskStates): TaskFailure | undefined {
 export function lastTrouble(states: TaskStates): TaskFailure | undefined {
   const unhealthy = latest(states, (events) => events.filter(({ type }) => type === "Alloc Unhealthy"));
   return latest(states, ownFailures) ?? unhealthy ?? lastFailure(states);
+}
+
+/** Finds the newest reason why a pending task cannot start. */
+export function startObstacle(states: TaskStates): TaskFailure | undefined {
+  const pending = Object.entries(states ?? {}).filter(([, state]) => state?.state === "pending");
+  return latest(Object.fromEntries(pending), (events) => events.filter(({ type }) => OBSTACLE_TYPES.has(type)));
 }
 
 function latest(states: TaskStates, select: (events: readonly TaskEvent[]) => TaskEvent[]): TaskFailure | undefined {

@@ -1,5 +1,5 @@
 import { shortId } from "#core/base";
-import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, type TaskEvent } from "#core/model";
+import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, startObstacle } from "#core/model";
 import { empty } from "#core/schema";
 import { readAllocationStub, servicesAt, type Store } from "#core/store";
 import { clipped, jobCommand, type Situation, taskArguments } from "./situation.ts";
@@ -10,23 +10,10 @@ import { clipped, jobCommand, type Situation, taskArguments } from "./situation.
  */
 const CHECKED_ALLOCATIONS_MAX = 100;
 const PARTS = { resources: false, taskStates: true };
-/** The types of the events that say why a task cannot start. Problems with Vault and Consul appear as hook messages. */
-const OBSTACLE_TYPES = new Set([
-  "Template",
-  "Setup Failure",
-  "Driver Failure",
-  "Task hook message",
-  "Task hook failed",
-]);
 
 /** Quotes the newest reason why a pending task of an allocation cannot start, or returns an empty string. */
 export function startObstacleAt(store: Store, slot: number): string {
-  let newest: { readonly task: string; readonly event: TaskEvent } | undefined;
-  for (const [task, state] of Object.entries(readAllocationStub(store, slot, PARTS).taskStates ?? {})) {
-    const event =
-      state?.state === "pending" ? state.events?.findLast(({ type }) => OBSTACLE_TYPES.has(type)) : undefined;
-    if (event && (!newest || event.timeMs > newest.event.timeMs)) newest = { task, event };
-  }
+  const newest = startObstacle(readAllocationStub(store, slot, PARTS).taskStates);
   return newest
     ? ` Task ${JSON.stringify(clipped(newest.task))} reported: ${clipped(newest.event.displayMessage)}`
     : "";

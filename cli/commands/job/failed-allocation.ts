@@ -1,4 +1,4 @@
-import { type AllocListStub, failureText, lastTrouble, type TaskFailure } from "#core/model";
+import { type AllocListStub, failureText, lastTrouble, startObstacle, type TaskFailure } from "#core/model";
 
 type Tasks = Pick<AllocListStub, "id" | "taskStates">;
 type ShowId = (id: string) => string;
@@ -27,6 +27,17 @@ export function explainRetry(alloc: Tasks, program: string, show: ShowId): Expla
     return { reason: `${reason}; the task waits for its next attempt`, hint };
   }
   return undefined;
+}
+
+/** Says what a task of this allocation waits for before it can start, such as the data of a template. */
+export function explainObstacle(alloc: Tasks, show: ShowId): Explanation | undefined {
+  const obstacle = startObstacle(alloc.taskStates);
+  return (
+    obstacle && {
+      reason: `Allocation ${JSON.stringify(show(alloc.id))} waits: ${failureText(obstacle)}`,
+      hint: undefined,
+    }
+  );
 }
 
 function explain({ id, taskStates }: Tasks, failure: TaskFailure, program: string, show: ShowId): Explanation {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { Deployment, DeploymentState } from "#core/model";
+import { AllocListStub, Deployment, DeploymentState, TaskEvent, TaskState } from "#core/model";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { followDeployment } from "./follow-deployment.ts";
@@ -25,4 +25,26 @@ test("a rollout that continues after failures says once what the user can do", a
   };
   expect(await followDeployment(context as unknown as Context, "d", false)).toBe(0);
   expect(hints).toEqual([expect.stringMatching(/Ctrl-C.*`drover deployment fail -namespace shop d`/)]);
+});
+
+test("a quiet rollout says once what its task waits for", async () => {
+  const events = [empty(TaskEvent, { type: "Template", displayMessage: "Missing: nomad.var.block(db)" })];
+  const taskStates = { main: empty(TaskState, { state: "pending", events }) };
+  const allocs = [empty(AllocListStub, { id: "a", desiredStatus: "run", taskStates })];
+  const written: string[] = [];
+  let nowMs = 0;
+  const context = {
+    program: "drover",
+    io: { out: () => undefined, err: (text: string) => written.push(text) },
+    signal: new AbortController().signal,
+    nowMs: () => nowMs,
+    sleep: async (durationMs: number) => (nowMs += durationMs),
+    api: {
+      region: "",
+      read: async () => ok(empty(Deployment, { id: "d", status: nowMs < 30_000 ? "running" : "successful" })),
+      list: async (endpoint: string) => ok(endpoint === "deployment.allocations" ? allocs : []),
+    },
+  };
+  expect(await followDeployment(context as unknown as Context, "d", false)).toBe(0);
+  expect(written).toEqual(['Allocation "a" waits: Task "main": Template: Missing: nomad.var.block(db)\n']);
 });

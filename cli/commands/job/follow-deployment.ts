@@ -10,7 +10,7 @@ import {
 } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
-import { explainFailure, explainRetry } from "./failed-allocation.ts";
+import { explainFailure, explainObstacle, explainRetry } from "./failed-allocation.ts";
 import { followRollout, isInNewestRollout } from "./follow-rollout.ts";
 import { explainWaiting } from "./placement-failure.ts";
 
@@ -64,7 +64,7 @@ export async function followDeployment(
     }
     // A task may crash for the first time long after the rollout has become quiet.
     if (context.nowMs() >= retryCheckAtMs)
-      retryCheckAtMs = (await explainRetries(context, id, verbose)) ? Infinity : context.nowMs() + QUIET_MS;
+      retryCheckAtMs = (await explainTasks(context, id, verbose)) ? Infinity : context.nowMs() + QUIET_MS;
     if (context.program !== product.compatibleName && awaitsPromotion(read.value)) {
       io.out(
         `\nThe canaries are healthy. \`${context.program} job promote ${read.value.jobId}\` continues the rollout.\n`,
@@ -152,17 +152,18 @@ async function explain({ api, io, program }: Context, id: string, verbose: boole
 }
 
 /**
- * Prints why a task waits for its next attempt, and returns whether it has printed anything. The task's allocation only
- * becomes unhealthy after the last attempt.
+ * Prints why a task waits for its start or its next attempt, and returns whether it has printed anything. The task's
+ * allocation only becomes unhealthy after the last attempt, or at its deadline.
  */
-async function explainRetries(context: Context, id: string, verbose: boolean): Promise<boolean> {
+async function explainTasks(context: Context, id: string, verbose: boolean): Promise<boolean> {
   const { api, io, program } = context;
   if (program === product.compatibleName) return false;
   const allocs = await api.list("deployment.allocations", AllocListStub, { params: { id } });
   if (!allocs.ok) return false;
+  const show = idShower(verbose);
   const [retry] = allocs.value
     .filter(({ desiredStatus }) => desiredStatus === "run")
-    .flatMap((alloc) => explainRetry(alloc, program, idShower(verbose)) ?? []);
+    .flatMap((alloc) => explainRetry(alloc, program, show) ?? explainObstacle(alloc, show) ?? []);
   if (retry) io.err(`${retry.reason}\n`);
   if (retry?.hint !== undefined) hint(context, retry.hint);
   return retry !== undefined;

@@ -60,6 +60,15 @@ describe("a task that has failed after three seconds and was restarted", () => {
   });
 });
 
+test("says once what a task waits for", async () => {
+  const events = [empty(TaskEvent, { type: "Template", displayMessage: "Missing: nomad.var.block(db)" })];
+  const taskStates = { main: empty(TaskState, { state: "pending", events }) };
+  const waiting = ok([empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "pending", taskStates })]);
+  const { context, written } = contextOf([waiting, waiting, waiting, running]);
+  expect(await monitorEvaluation(context, "e", false)).toBe(0);
+  expect(written.join("").match(/"a" waits: Task "main": Template: Missing: nomad.var.block\(db\)/g)).toHaveLength(1);
+});
+
 test("keeps monitoring when the agent answers again after a restart", async () => {
   const away = err("unavailable", "connection refused");
   const { context, written } = contextOf([running, away, away, away, running]);

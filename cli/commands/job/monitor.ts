@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import { ok, product, type Result } from "#core/base";
 import {
   AllocListStub,
   type AllocMetric,
@@ -12,7 +12,7 @@ import {
   lastFailure,
 } from "#core/model";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
-import { explainFailure } from "./failed-allocation.ts";
+import { explainFailure, explainObstacle } from "./failed-allocation.ts";
 import { followDeployment } from "./follow-deployment.ts";
 import { hintAtWhy } from "./why-hint.ts";
 import { failureLines, failureTitle, idShower, timestamp } from "#cli/render";
@@ -60,6 +60,7 @@ class Monitor {
   /** The index at which the evaluation was created. Allocations with a lower index existed before it. */
   #createIndex = 0;
   #isTriggered = false;
+  #hasShownObstacle = false;
   /** The request for the allocations of the whole job, if later evaluations have placed some of them. */
   #laterOfJob: { readonly params: { id: string }; readonly query: { namespace: string } } | undefined;
 
@@ -177,6 +178,7 @@ class Monitor {
       await this.#context.sleep(POLL_MS);
       if (this.#context.signal.aborted) return this.#interrupted();
       read = await this.#readAllocations();
+      if (read.ok) this.#showObstacle(read.value);
     }
     if (!read.ok) return fail(this.#context, "Error querying allocations: ", read.failure);
     const allocs = read.value;
@@ -193,6 +195,14 @@ class Monitor {
     if (late.length > 0)
       this.#title(`${late.length} of ${allocs.length} allocations do not run after ${SETTLE_MS_MAX / 1000} s`);
     return failed.length + lost.length + stopped.length + late.length > 0 ? EXIT_FAILED : 0;
+  }
+
+  /** Shows only the first obstacle, because all allocations of a job usually have the same one. */
+  #showObstacle(allocs: readonly AllocListStub[]): void {
+    if (this.#hasShownObstacle || this.#context.program === product.compatibleName) return;
+    const [obstacle] = allocs.flatMap((alloc) => explainObstacle(alloc, this.#show) ?? []);
+    this.#hasShownObstacle = obstacle !== undefined;
+    if (obstacle) this.#line(obstacle.reason);
   }
 
   #interrupted(): number {
