@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, Service, TaskArtifact, VolumeRequest } from "#core/model";
+import { Job, Service, TaskArtifact, VolumeMount, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/models";
@@ -10,6 +10,15 @@ const noDriver = (): boolean => false;
 test("an ordinary job needs no missing feature", () => {
   const fails = missingFeatures(sampleJob(), () => true).filter(({ effect }) => effect === "fails");
   expect(fails).toEqual([]);
+});
+
+test.each([
+  ["raw_exec", ["volume_mount"]],
+  ["exec", []],
+])("a task of %s that mounts a volume lacks %j", (driver, blocks) => {
+  const tasks = [sampleTask({ driver, volumeMounts: [empty(VolumeMount)] })];
+  const missing = missingFeatures(sampleJob({ taskGroups: [sampleGroup({ tasks })] }), noDriver);
+  expect(missing.map(({ block }) => block)).toEqual(blocks);
 });
 
 test("each missing block is listed once, with its place in the job and in the API", () => {

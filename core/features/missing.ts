@@ -67,6 +67,7 @@ function missingBlocks(owner: Owner): Missing[] {
   const found = new Map<string, Missing>();
   for (const row of rows) {
     if (row.in !== owner.in || found.has(row.block)) continue;
+    if (row.driver !== undefined && row.driver !== (owner.value as Task).driver) continue;
     const wanted = firstWanted(owner.struct, owner.value, row.path.split("."), row);
     if (wanted === undefined) continue;
     const { block, effect, explanation } = row;

@@ -17,6 +17,8 @@ export interface Row {
    * Says whether this value asks for the feature. By default, every value does except false, 0 and the empty string.
    */
   readonly isWanted?: (value: never) => boolean;
+  /** Limits the row to the tasks of one driver. */
+  readonly driver?: string;
   /**
    * Says what this version lacks and what to do instead, where the name of the block does not say it. The text
    * continues a sentence that begins with the version, as in `Drover 0.2.0 does not …`.
@@ -69,6 +71,14 @@ export const rows: readonly Row[] = [
     effect: "fails",
     isWanted: ({ provider }: { provider: string }) => provider !== "nomad" && provider !== "vault",
     explanation: 'reads secrets only from variables and Vault. Use provider = "nomad" or "vault"',
+  },
+  {
+    in: "task",
+    driver: "raw_exec",
+    block: "volume_mount",
+    path: "volumeMounts",
+    effect: "fails",
+    explanation: "cannot mount volumes with raw_exec. Remove volume_mount, or use exec, java, docker or podman",
   },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", ...serviceKind },

@@ -10,5 +10,8 @@ export function notActedOn(job: Job, group: TaskGroup, task: Task): string[] {
   const onlyThisTask = { ...job, taskGroups: [{ ...group, tasks: [task] }] };
   return missingFeatures(onlyThisTask, () => true)
     .filter(({ effect, group: name }) => effect === "fails" && name !== undefined)
-    .map((missing) => `this version does not act on ${describeMissing(missing, job.id)}`);
+    .map((missing) => {
+      const advice = missing.explanation === undefined ? "" : `, because it ${missing.explanation}`;
+      return `this version does not act on ${describeMissing(missing, job.id)}${advice}`;
+    });
 }

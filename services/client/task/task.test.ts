@@ -208,8 +208,8 @@ describe("unsupported features", () => {
     expect(
       refusals({ artifacts: [empty(TaskArtifact, { getterSource: "hg::repository" })] }, { volumes: { data: {} } }),
     ).toEqual([
-      'this version does not act on volume "data" (job "web", group "web")',
-      'this version does not act on artifact (job "web", group "web", task "main")',
+      'this version does not act on volume "data" (job "web", group "web"), because it does not know this type of volume. Use type = "host" or "csi"',
+      'this version does not act on artifact (job "web", group "web", task "main"), because it cannot download with Mercurial. Use http, https, git, s3 or gcs',
     ]);
   });
 });

@@ -183,7 +183,7 @@ describe.concurrent("dynamic host volumes", () => {
       { Source: "unmountable" },
       { task: { VolumeMounts: [{ Volume: "data", Destination: "/data" }] } },
     );
-    expect(await reports("plain", "driver raw_exec cannot mount volumes")).toBe(true);
+    expect(await reports("plain", "cannot mount volumes with raw_exec")).toBe(true);
   });
 });
 
