@@ -33,10 +33,13 @@ export function lastTrouble(states: TaskStates): TaskFailure | undefined {
   return latest(states, ownFailures) ?? unhealthy ?? lastFailure(states);
 }
 
-/** Finds the newest reason why a pending task cannot start. */
+/** Finds the newest reason why a pending task cannot start. Reasons from before its last run are outdated. */
 export function startObstacle(states: TaskStates): TaskFailure | undefined {
   const pending = Object.entries(states ?? {}).filter(([, state]) => state?.state === "pending");
-  return latest(Object.fromEntries(pending), (events) => events.filter(({ type }) => OBSTACLE_TYPES.has(type)));
+  return latest(Object.fromEntries(pending), (events) => {
+    const sinceStart = events.slice(events.findLastIndex(({ type }) => type === "Started") + 1);
+    return sinceStart.filter(({ type }) => OBSTACLE_TYPES.has(type));
+  });
 }
 
 function latest(states: TaskStates, select: (events: readonly TaskEvent[]) => TaskEvent[]): TaskFailure | undefined {
