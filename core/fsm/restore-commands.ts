@@ -10,4 +10,6 @@ export const restoreCommandTypes = {
   restorePart: { number: 260, payload: struct("RestorePart", partFields) },
   restoreFinish: { number: 261, payload: struct("RestoreFinish", uploadFields) },
   restoreCancel: { number: 262, payload: struct("RestoreCancel", uploadFields) },
+  /** Like `restoreFinish`, but the locks of the replaced state stay in force. Version 0.1.0 does not know this type. */
+  restoreFinishWithLocks: { number: 450, payload: struct("RestoreFinishWithLocks", uploadFields) },
 } as const;

@@ -5,7 +5,12 @@ import type { Applying, Outcome } from "./outcome.ts";
 import type { Part, Upload } from "./restore-commands.ts";
 import { SnapshotReader } from "./snapshot.ts";
 
-export const restoreRules = { restorePart: addPart, restoreFinish: finish, restoreCancel: cancel };
+export const restoreRules = {
+  restorePart: addPart,
+  restoreFinish: finish,
+  restoreFinishWithLocks: finishWithLocks,
+  restoreCancel: cancel,
+};
 
 const interrupted = err("conflict", "a change of leader has interrupted the restore, and the state is unchanged", {
   hint: "restore the snapshot again",
@@ -49,6 +54,19 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
   if (!read.ok && read.failure.code === "not_built")
     throw new FailureError({ ...read.failure, hint: "start a newer version of Drover" });
   return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;
+}
+
+/** A holder relies on its lock until the TTL has passed, so a restore must not free the lock for others. */
+function finishWithLocks(applying: Applying, upload: Upload): Result<Outcome> {
+  const finished = finish(applying, upload);
+  const restored = finished.ok ? finished.value.restored : undefined;
+  if (!restored) return finished;
+  for (const held of applying.store.variables.locked()) {
+    if (held.namespace !== "default" && restored.namespaces.get(held.namespace) === undefined) continue;
+    const saved = restored.variables.get(held.namespace, held.path) ?? { ...held, encrypted: null };
+    restored.variables.putSilently({ ...saved, lock: held.lock, modifyIndex: restored.lastIndex });
+  }
+  return finished;
 }
 
 /** Prepares a restored state for a new cluster, in whose log it takes the place of the entry at `index`. */

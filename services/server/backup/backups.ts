@@ -176,12 +176,19 @@ export class Backups {
         if (!written.ok)
           return err(written.failure.code, written.failure.message, { hint: "the state is unchanged; try again" });
       }
-      const finished = await consensus.finishRestore(uploadId);
+      const finished = await consensus.finishRestore({ name: this.#finishName, payload: { uploadId } });
       if (finished.ok) logger.log("info", "a snapshot was restored", { id: meta.ID, created: meta.Created });
       return finished;
     } finally {
       this.#cancel(uploadId);
     }
+  }
+
+  /** The newer type of entry rules out going back to version 0.1.0, so it is used only if it makes a difference. */
+  get #finishName(): "restoreFinish" | "restoreFinishWithLocks" {
+    const { store, hasOlderServers } = this.#ports.consensus;
+    const [locked] = store.variables.locked();
+    return locked && !hasOlderServers ? "restoreFinishWithLocks" : "restoreFinish";
   }
 
   #cancel(uploadId: string): void {

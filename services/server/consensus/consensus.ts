@@ -263,8 +263,8 @@ export class Consensus {
   }
 
   /** Replaces the state with an uploaded snapshot. Writes are refused meanwhile, because they rely on the old state. */
-  finishRestore(uploadId: string): Promise<Result<Written>> {
-    const written = this.propose({ name: "restoreFinish", payload: { uploadId } });
+  finishRestore(finish: Command): Promise<Result<Written>> {
+    const written = this.propose(finish);
     this.#isRestoring = true;
     return written.finally(() => (this.#isRestoring = false));
   }

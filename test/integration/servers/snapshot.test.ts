@@ -86,6 +86,21 @@ describe("a region of three servers", () => {
     await absent.start();
     await expectStateEverywhere(await hashOfSnapshot(archive));
   });
+
+  test("leaves locks with their holders, but restores the items", async () => {
+    const acquire = (path: string) =>
+      follower.agent.call<{ Lock: object }>(`/v1/var/${path}?lock-acquire`, { Lock: { TTL: "1h" } });
+    await write(follower, "app", "later");
+    const held = { app: await acquire("app"), unsaved: await acquire("unsaved") };
+    await restoreSnapshot(follower.address, archive);
+    expect((await read(follower, "app")).Items.value).toBe("saved");
+    for (const [path, { Lock }] of Object.entries(held)) {
+      await expect(acquire(path)).rejects.toThrow("409");
+      await follower.agent.call(`/v1/var/${path}?lock-renew`, { Lock });
+      await follower.agent.call(`/v1/var/${path}?lock-release`, { Lock });
+    }
+    await restoreSnapshot(follower.address, archive);
+  });
 });
 
 describe("a new region", () => {
