@@ -3,6 +3,7 @@
  * time. Everything that reads or writes the files of an allocation goes through `pinInside`.
  */
 export { systemFailure } from "./failure.ts";
+export { closeFile, PATH_ONLY, removeFile, replaceFile } from "./free-files.ts";
 export {
   type Budget,
   isWithin,
@@ -10,7 +11,6 @@ export {
   type Owner,
   PATH_LENGTH_MAX,
   OTHERS_MAY_WRITE,
-  PATH_ONLY,
   type Pinned,
   pinInside,
   readPinned,

@@ -14,13 +14,9 @@ import {
 import { isAbsolute, join, sep } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { codeOf, systemFailure } from "./failure.ts";
+import { closeFile, PATH_ONLY } from "./free-files.ts";
 
 const IS_LINUX = process.platform === "linux";
-/**
- * The flag O_PATH, which Node has no name for. Opening a file with it needs no read permission, and has no side effects
- * on devices and pipes.
- */
-export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
 /** The bits of a mode that let anybody but the owner write. */
 export const OTHERS_MAY_WRITE = 0o022;
@@ -136,12 +132,13 @@ function pinUnlessLink(path: string, within: string): Pinned | undefined {
 
 function pin(path: string, within: string, flags: number): Pinned {
   const descriptor = openSync(path, PIN_FLAGS | flags);
+  const stats = fstatSync(descriptor);
   return {
     path: IS_LINUX ? `/proc/self/fd/${descriptor}` : path,
     descriptor,
     within,
-    stats: fstatSync(descriptor),
-    [Symbol.dispose]: () => closeSync(descriptor),
+    stats,
+    [Symbol.dispose]: () => (stats.isFile() ? closeFile(descriptor) : closeSync(descriptor)),
   };
 }
 

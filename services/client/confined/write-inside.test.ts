@@ -6,9 +6,11 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   statSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -70,3 +72,17 @@ describe("a file that is written for a task", () => {
     expect(done.ok ? "written" : done.failure.message).toContain("is outside of sandbox");
   });
 });
+
+test.runIf(process.platform === "linux").each(["out", ".drover.tmp"])(
+  "a huge file that a task has named %s is freed in the background",
+  async (name) => {
+    const path = join(root, "local", name);
+    writeFileSync(path, "");
+    truncateSync(path, 2 ** 30);
+    const leadsThere = (link: string): boolean => existsSync(link) && readlinkSync(link) === `${path} (deleted)`;
+    const isHeld = (): boolean => readdirSync("/proc/self/fd").some((each) => leadsThere(`/proc/self/fd/${each}`));
+    expect(writeInside(root, "local/out", "new", plain)).toEqual({ ok: true, value: true });
+    expect(isHeld()).toBe(true);
+    await expect.poll(isHeld).toBe(false);
+  },
+);

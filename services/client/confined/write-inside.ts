@@ -1,7 +1,8 @@
-import { closeSync, fchmodSync, fchownSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, fchmodSync, fchownSync, lstatSync, openSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { systemFailure } from "./failure.ts";
+import { removeFile, replaceFile } from "./free-files.ts";
 import { type Owner, type Pinned, pinInside, readPinned } from "./pin.ts";
 
 const DEFAULT_MODE = 0o644;
@@ -51,9 +52,9 @@ function replace(folder: Pinned, name: string, content: Uint8Array, access: File
   const mode = access.mode ?? (old ? old.stats.mode & 0o777 : DEFAULT_MODE);
   if (old && (old.stats.mode & 0o7777) === mode && hasContent(old, content)) return false;
   const temporary = join(folder.path, TEMPORARY);
-  rmSync(temporary, { force: true });
+  if (lstatSync(temporary, { throwIfNoEntry: false })) removeFile(temporary);
   create(temporary, content, mode, access);
-  renameSync(temporary, join(folder.path, name));
+  replaceFile(temporary, join(folder.path, name));
   return true;
 }
 

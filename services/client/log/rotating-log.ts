@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, openSync, writeSync } from "node:fs";
 import { platform } from "node:os";
 import { join } from "node:path";
 import { assert, failureOf, meansOutOfFiles } from "#core/base";
-import { closeFile, removeFile } from "./free-files.ts";
+import { closeFile, removeFile } from "#client/confined";
 import { logFileName, logIndexes } from "./log-files.ts";
 import { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";

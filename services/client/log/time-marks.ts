@@ -1,6 +1,6 @@
 import { fstatSync, writeSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
-import { closeFile, removeFile } from "./free-files.ts";
+import { closeFile, removeFile } from "#client/confined";
 import type { LogPace } from "./log-pace.ts";
 import { openRegular } from "./open-regular.ts";
 

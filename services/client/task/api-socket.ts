@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { chmodSync, renameSync, rmSync } from "node:fs";
+import { chmodSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
 import { err, ok, type Result, shortId } from "#core/base";
-import { pinInside, systemFailure } from "#client/confined";
+import { pinInside, replaceFile, systemFailure } from "#client/confined";
 import type { TaskSockets } from "#client/sockets";
 import type { TaskPlaces } from "./directory.ts";
 import type { Scope } from "./interpolate.ts";
@@ -75,7 +75,7 @@ function placeSocket(places: TaskPlaces, name: string, listen: (path: string) =>
     listener = listen(path);
     // A container image may run as any user. The folders above the socket restrict access to it.
     chmodSync(path, 0o777);
-    renameSync(path, join(target.path, name));
+    replaceFile(path, join(target.path, name));
     return ok(listener);
   } catch (cause) {
     listener?.[Symbol.dispose]();
