@@ -6,8 +6,8 @@ const AWAY_MS = 60_000;
 const RETRY_MS = 1000;
 
 /**
- * Repeats a read while the agent is unreachable, for example because it restarts. A command that monitors a change must
- * not report a failure in that case, because the servers carry on with the change.
+ * Repeats a read while the agent is unreachable or has no leader, as during a restart. A command that monitors a change
+ * must not report a failure in that case, because the servers carry on with the change.
  */
 export async function untilAnswered<T>(context: Context, read: () => Promise<Result<T>>): Promise<Result<T>> {
   const endMs = context.nowMs() + AWAY_MS;

@@ -1,4 +1,4 @@
-import { type Failure, failure, type Result } from "#core/base";
+import { type Failure, failure, noLeader, type Result } from "#core/base";
 import type { Struct } from "#core/schema";
 import { decodeJson, jsonReaderOfType, parseJson } from "#core/wire";
 import { type EndpointName, endpoints } from "./endpoints.ts";
@@ -105,10 +105,14 @@ export class ApiClient {
 export function failureOfResponse(response: ApiResponse): Failure {
   const hint = response.header("x-drover-hint");
   const message = `Unexpected response code: ${response.status} (${response.body.trim()})`;
-  return failure(codeOfStatus(response.status), message, hint === undefined ? {} : { hint });
+  return failure(codeOf(response), message, hint === undefined ? {} : { hint });
 }
 
-function codeOfStatus(status: number): Failure["code"] {
+function codeOf({ status, body }: ApiResponse): Failure["code"] {
+  // Nomad's API reports these passing conditions with the status 500, so only the text tells them from real errors.
+  if (status === 500 && body.startsWith(noLeader.failure.message)) return "no_leader";
+  if (status === 500 && body.startsWith("No path to region")) return "no_path";
+  if (status === 504) return "timeout";
   if (status === 404) return "not_found";
   if (status === 403) return "denied";
   if (status === 400) return "bad_request";
