@@ -15,7 +15,7 @@ import { type Decision, filterInSteps, Prospects, scheduleInSteps } from "#core/
 import { readAllocationStub, type Store } from "#core/store";
 import { explainNodes } from "./nodes.ts";
 import { allocationsText, type Situation, unplacedIn } from "./situation.ts";
-import { idleWaitOf, waitsOf } from "./waits.ts";
+import { failedLaunchOf, idleWaitOf, waitsOf } from "./waits.ts";
 
 /** An answer explains at most this many groups, and counts the others. */
 const GROUPS_MAX = 10;
@@ -55,7 +55,11 @@ export interface ExplainScope {
 export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<JobExplanation> {
   const known = { jobId: job.id, namespace: job.namespace };
   const idle = idleWaitOf(store, job, nowMs);
-  if (idle) return empty(JobExplanation, { ...known, summary: idle.message, waits: [idle], groups: [] });
+  if (idle) {
+    const failed = job.stop ? undefined : failedLaunchOf(store, job);
+    const summary = failed ? `${idle.message} ${failed.message}` : idle.message;
+    return empty(JobExplanation, { ...known, summary, waits: failed ? [idle, failed] : [idle], groups: [] });
+  }
   const situation = yield* situationOf(store, job, scope, nowMs);
   const waits = yield* waitsOf(situation);
   const chosen = situation.groups.filter((group) => isExplained(situation, group, scope));

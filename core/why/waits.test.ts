@@ -232,6 +232,24 @@ describe("the explanation of a job whose allocation has failed", () => {
   });
 });
 
+test("a periodic job reports that its latest finished launch has failed, until a later one ends without a failure", () => {
+  const periodic = empty(PeriodicConfig, { enabled: true, spec: "0 0 * * *", specType: "cron" });
+  const taskGroups = [sampleGroup({ count: 1, reschedulePolicy: empty(ReschedulePolicy) })];
+  const world = new RolloutWorld(1);
+  world.register(sampleJob({ type: "batch", periodic, taskGroups }));
+  world.fate = () => ({ failsAfter: 2 });
+  world.register(sampleJob({ id: "web/periodic-1000", parentId: "web", type: "batch", taskGroups }));
+  world.pass(5);
+  expect(ask(world).at(-1)).toBe(
+    'The latest finished launch, "web/periodic-1000", has failed. See why with `drover job status web/periodic-1000`.',
+  );
+  world.register(
+    sampleJob({ id: "web/periodic-2000", parentId: "web", type: "batch", taskGroups: [sampleGroup({ count: 0 })] }),
+  );
+  world.pass(1);
+  expect(ask(world)[0]).toBe("The job waits for its schedule.");
+});
+
 test.each([
   [true, "overlap"],
   [false, "periodic"],

@@ -1,4 +1,4 @@
-import { shortId } from "#core/base";
+import { ownMember, shortId } from "#core/base";
 import { hasEnded, isParameterized, isSilent, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
 import {
@@ -8,6 +8,7 @@ import {
   isLaunchEnding,
   isStopping,
   nextAttemptAt,
+  rowKey,
   type Store,
   wouldOverlap,
 } from "#core/store";
@@ -19,6 +20,8 @@ import { checkWaits, restartWaits, serviceWaits, startObstacleAt } from "./task-
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
+/** The maximum number of launches that are searched for one that has ended. */
+const LAUNCHES_MAX = 100;
 
 /**
  * Explains a job that needs no node because it is stopped, parameterized or periodic, or waits for its region's turn.
@@ -56,6 +59,33 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
   const message = scheduleText(scheduledMs, untilMs);
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
   return empty(JobWait, { kind: "periodic", message, remedy, untilMs });
+}
+
+/** Reports that the latest finished launch of a periodic job has failed, which the job's own status does not show. */
+export function failedLaunchOf(store: Store, { namespace, id, periodic }: Job): JobWait | undefined {
+  if (periodic === null) return undefined;
+  let examined = 0;
+  for (const launch of store.jobs.values(rowKey(namespace, `${id}/periodic-`), { isReversed: true })) {
+    if (++examined > LAUNCHES_MAX) break;
+    if (launch.parentId !== id || launch.status !== "dead") continue;
+    if (launch.stop || !hasFailedWork(store, launch)) break;
+    const message = `The latest finished launch, ${JSON.stringify(launch.id)}, has failed.`;
+    return empty(JobWait, {
+      kind: "failed-launch",
+      message,
+      remedy: `See why with ${jobCommand("job status", launch)}.`,
+    });
+  }
+  return undefined;
+}
+
+/** A failed allocation does not count if a replacement has done its work. Those of a sysbatch job are never replaced. */
+function hasFailedWork(store: Store, { namespace, id, type, taskGroups }: Job): boolean {
+  const groups = store.summary(namespace, id)?.summary ?? {};
+  return (taskGroups ?? []).some(({ name, count }) => {
+    const { failed = 0, lost = 0, complete = 0 } = ownMember(groups, name) ?? {};
+    return failed + lost > 0 && (type === "sysbatch" || complete < count);
+  });
 }
 
 function scheduleText(scheduledMs: number | undefined, untilMs: number | null): string {

@@ -6,6 +6,7 @@ import {
   JobExplanation,
   JobListStub,
   JobSummary,
+  type JobWait,
   nextPeriodicLaunchMs,
 } from "#core/model";
 import { columns, keyValues, timestamp } from "#cli/render";
@@ -23,12 +24,15 @@ export function nextLaunch(job: Job, nowMs: number): string | undefined {
  * Does the same as `nextLaunch`, but prefers the answer of the servers. Only they know which launches they have already
  * handled while a clock was ahead.
  */
-export async function readNextLaunch({ api, nowMs }: Context, job: Job): Promise<string | undefined> {
+export async function readNextLaunch(context: Context, job: Job): Promise<string | undefined> {
   if (!isScheduled(job)) return undefined;
-  const options = { params: { id: job.id }, query: { namespace: job.namespace } };
-  const explained = await api.read("job.why", JobExplanation, options);
-  const untilMs = explained.ok ? explained.value.waits?.find(({ kind }) => kind === "periodic")?.untilMs : undefined;
-  return untilMs ? timestamp(untilMs) : nextLaunch(job, nowMs());
+  const untilMs = (await readWait(context, job, "periodic"))?.untilMs;
+  return untilMs ? timestamp(untilMs) : nextLaunch(job, context.nowMs());
+}
+
+async function readWait({ api }: Context, { id, namespace }: Job, wanted: string): Promise<JobWait | undefined> {
+  const explained = await api.read("job.why", JobExplanation, { params: { id }, query: { namespace } });
+  return explained.ok ? explained.value.waits?.find(({ kind }) => kind === wanted) : undefined;
 }
 
 /** Shows the jobs that a periodic or parameterized job has created. */
@@ -53,6 +57,8 @@ export async function showChildren(context: Context, job: Job): Promise<number> 
   const title = isDispatched ? "Dispatched Jobs" : "Previously Launched Jobs";
   const none = `No ${isDispatched ? "dispatched" : "launched"} instances of this job found`;
   io.out(`\n${rows.length === 0 ? none : `${title}\n${columns([["ID", "Status"], ...rows])}`}\n`);
+  const failed = isDispatched ? undefined : await readWait(context, job, "failed-launch");
+  if (failed) hint(context, `${failed.message} ${failed.remedy}`);
   return 0;
 }
 
