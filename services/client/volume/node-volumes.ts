@@ -105,14 +105,18 @@ export class NodeVolumes {
       const known = this.#records.named(name);
       const own =
         volume.pluginId === BUILT_IN ? { ...volume, hostPath: known?.id === id ? known.hostPath : "" } : volume;
-      return operation === "delete" ? this.#delete(own) : this.#create(own);
+      return operation === "delete" ? this.#delete(own) : this.#create(own, volume.hostPath === "");
     });
     this.#onChange?.();
     if (done.ok) return done;
-    const { message, hint } = done.failure;
-    return err("invalid", `node ${shortId(nodeId)} could not ${operation} volume ${JSON.stringify(name)}: ${message}`, {
-      hint,
-    });
+    const { code, message, hint } = done.failure;
+    return err(
+      code === "unavailable" ? code : "invalid",
+      `node ${shortId(nodeId)} could not ${operation} volume ${JSON.stringify(name)}: ${message}`,
+      {
+        hint,
+      },
+    );
   }
 
   #configured(name: string): ClientHostVolumeConfig | undefined {
@@ -123,7 +127,7 @@ export class NodeVolumes {
     return this.#operations.run(name, work).catch((thrown: unknown) => err("io", failureOf(thrown).message));
   }
 
-  async #create(wanted: HostVolume): Promise<Result<HostVolume>> {
+  async #create(wanted: HostVolume, isNew: boolean): Promise<Result<HostVolume>> {
     const { id, name } = wanted;
     if (this.#configured(name)) return err("invalid", "the node's configuration has a volume of this name");
     const known = this.#records.named(name);
@@ -132,7 +136,8 @@ export class NodeVolumes {
     if (!made.ok) return made;
     const saved = await this.#records.put(made.value);
     if (saved.ok) this.#usable.add(id);
-    else if (!known) await this.#destroy(made.value);
+    // A volume that the servers know with a path may hold data, even if its record here was damaged.
+    else if (isNew && !known) await this.#destroy(made.value);
     return saved.ok ? made : saved;
   }
 

@@ -53,6 +53,11 @@ export class VolumePlugins {
   find(name: string): Result<VolumePlugin> {
     const plugin = name === BUILT_IN ? this.#builtIn : this.#external.get(name)?.plugin;
     if (plugin) return ok(plugin);
+    // The program is asked again at the next scan, so the servers must not give up.
+    if (this.#external.get(name))
+      return err("unavailable", `plugin ${name} has not reported its version`, {
+        hint: "the log of the node says why",
+      });
     return err("invalid", `the node has no plugin ${JSON.stringify(name)}`, {
       hint: `put the program into ${this.#options.config.pluginDirectory}, and make it executable`,
     });
