@@ -89,6 +89,8 @@ export class PluginInstances {
     let deadlineMs = clock.monotonicMs() + timeoutMs;
     let wasHealthy = false;
     while (!signal.aborted) {
+      // A probe that began in time says nothing about the deadline, because the agent may have stalled since.
+      const isLate = clock.monotonicMs() > deadlineMs;
       const found = await examine(instance);
       if (signal.aborted) return;
       // A plugin usually needs a moment to listen. Reporting that would make the node register twice.
@@ -96,7 +98,7 @@ export class PluginInstances {
       wasHealthy ||= found.healthy;
       // A probe that the node cannot make says nothing about the plugin, which may have run for long under another agent.
       if (meansNodeTrouble(found.healthDescription)) deadlineMs = clock.monotonicMs() + timeoutMs;
-      else if (!wasHealthy && clock.monotonicMs() > deadlineMs) return task.onTimeout(found.healthDescription);
+      else if (!wasHealthy && isLate) return task.onTimeout(found.healthDescription);
       await sleep(timers, wasHealthy ? PROBE_INTERVAL_MS : FIRST_PROBES_MS, signal);
     }
   }
