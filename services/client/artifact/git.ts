@@ -16,6 +16,7 @@ import { contentOf, type Tree } from "./tree.ts";
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const SUBMODULE_DEPTH_MAX = 8;
 const MEASURE_EVERY_MS = 2_000;
+const GIT_PORT = 9418;
 const CLONE = "clone";
 const SSH = 'ssh -F "$HOME/../ssh_config" -o BatchMode=yes -o IdentitiesOnly=yes -o IdentityAgent=none -i "$HOME/key"';
 
@@ -43,6 +44,10 @@ function makeScratch({ scratch, source }: Order): void {
   // Decoding the source's query string has turned each plus sign of the Base64 key into a space.
   writeFileSync(key, Buffer.from((source.options["sshkey"] ?? "").replaceAll(" ", "+"), "base64"), { mode: 0o600 });
   if (helperUser) for (const path of [key, home]) chownSync(path, helperUser.uid, helperUser.gid);
+}
+
+function asHost(address: string): string {
+  return isIP(address) === 6 ? `[${address}]` : address;
 }
 
 class Git {
@@ -95,7 +100,7 @@ class Git {
     const addresses = settings.flatMap((setting) => /^submodule\.[^\n]*\.url\n(.*)$/s.exec(setting)?.[1] ?? []);
     if (addresses.length === 0) return;
     if (depth === SUBMODULE_DEPTH_MAX) throw new Error(`submodules are nested more than ${SUBMODULE_DEPTH_MAX} deep`);
-    for (const address of addresses) await this.#allow(submoduleUrl(address));
+    for (const address of addresses) await this.#allow(submoduleUrl(address), address);
     await this.#run(folder, "submodule", "--quiet", "update", "--checkout");
     const paths = await this.#run(folder, "submodule", "--quiet", "foreach", String.raw`printf '%s\0' "$sm_path"`);
     for (const path of paths.split("\0").slice(0, -1)) await this.#addSubmodules(join(folder, path), depth + 1);
@@ -113,20 +118,30 @@ class Git {
     return new URL(url.origin + url.pathname);
   }
 
-  /** Checks that the host is allowed. For HTTP and ssh, it also pins git to the addresses that were checked. */
-  async #allow(url: URL): Promise<void> {
-    const found = await allowedAddresses(url, this.#order.settings);
-    const forSsh = url.protocol === "ssh:" ? found.map(({ address }) => address) : [];
-    const pinned = await reachableAddress(forSsh, Number(url.port || 22));
-    if (pinned) this.#sshAddresses.set(url, pinned);
-    if (!url.protocol.startsWith("http") || url.hostname.startsWith("[") || isIP(url.hostname)) return;
-    const addresses = found.map(({ address, family }) => (family === 6 ? `[${address}]` : address));
+  /** Checks that the host is allowed, and pins git to the addresses that were checked. */
+  async #allow(url: URL, written = url.href): Promise<void> {
+    const addresses = (await allowedAddresses(url, this.#order.settings)).map(({ address }) => address);
+    if (url.protocol === "ssh:") return this.#pinSsh(url, addresses);
+    if (url.hostname.startsWith("[") || isIP(url.hostname)) return;
+    if (url.protocol === "git:") return this.#pinGit(url, written, addresses);
     const port = url.port || (url.protocol === "https:" ? "443" : "80");
-    this.#config.push(["http.curloptResolve", `${url.hostname}:${port}:${addresses.join(",")}`]);
+    this.#config.push(["http.curloptResolve", `${url.hostname}:${port}:${addresses.map(asHost).join(",")}`]);
+  }
+
+  async #pinSsh(url: URL, addresses: readonly string[]): Promise<void> {
+    const pinned = await reachableAddress(addresses, Number(url.port || 22));
+    if (pinned) this.#sshAddresses.set(url, pinned);
+    writeFileSync(join(this.#order.scratch, "ssh_config"), sshConfig(this.#sshAddresses));
+  }
+
+  /** Git's own protocol has no setting for the address, so the URL is rewritten. Git matches it as it was written. */
+  async #pinGit(url: URL, written: string, addresses: readonly string[]): Promise<void> {
+    const port = Number(url.port || GIT_PORT);
+    const pinned = (await reachableAddress(addresses, port)) ?? "";
+    this.#config.push([`url.git://${asHost(pinned)}:${port}/.insteadOf`, `${written.split("/", 3).join("/")}/`]);
   }
 
   #run(folder: string, ...args: readonly string[]): Promise<string> {
-    writeFileSync(join(this.#order.scratch, "ssh_config"), sshConfig(this.#sshAddresses));
     const config = this.#config.flatMap(
       ([key, value], at) =>
         [

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 const CONNECT_MS = 3_000;
 const TRIED_ADDRESSES_MAX = 8;
 
-/** Chooses the first address that accepts a connection, because ssh can be pinned to only one. */
+/** Chooses the first address that accepts a connection, because ssh and git can be pinned to only one. */
 export async function reachableAddress(addresses: readonly string[], port: number): Promise<string | undefined> {
   for (const host of addresses.length > 1 ? addresses.slice(0, TRIED_ADDRESSES_MAX) : []) {
     const socket = connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS) }).on("error", () => undefined);

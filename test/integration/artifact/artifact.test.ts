@@ -1,8 +1,10 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type AgentPorts, AgentProcess, freePorts, killStrays, until, WatchedJob } from "#test/support";
 import { Origin } from "./origin.ts";
 
@@ -112,6 +114,31 @@ describe.concurrent("an artifact", () => {
       { GetterSource: `${repository}//app/bin`, GetterOptions: { ref: "v1", depth: "1" } },
     ]);
     await job.prints("hello\nhello\nv2\n");
+  });
+
+  test("is requested from a git daemon at the address that was checked, and not by its name", async () => {
+    const greetings: string[] = [];
+    const daemon = createServer((socket) => {
+      const args = [
+        "-c",
+        "safe.directory=*",
+        "daemon",
+        "--inetd",
+        "--export-all",
+        `--base-path=${join(folder, "origin")}`,
+      ];
+      const child = spawn("git", args, { stdio: ["pipe", "pipe", "ignore"] });
+      child.stdin.on("error", () => undefined);
+      socket.on("error", () => undefined).once("data", (bytes) => greetings.push(String(bytes)));
+      socket.pipe(child.stdin);
+      child.stdout.pipe(socket);
+    });
+    await once(daemon.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void daemon.close());
+    const { port } = daemon.address() as AddressInfo;
+    const source = { GetterSource: `git::git://localhost:${port}/app.git?ref=v2`, RelativeDest: "local/all" };
+    await (await run("daemon", "local/all/lib/app/link", [source])).prints("hello\n");
+    expect(greetings).toEqual(Array(2).fill(expect.stringContaining(`host=127.0.0.1:${port}`)));
   });
 
   test.each([
