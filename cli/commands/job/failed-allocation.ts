@@ -20,11 +20,21 @@ export function explainFailure(alloc: Tasks, program: string, show: ShowId): Exp
  * show this. A restart that somebody has asked for has no delay, so it does not count.
  */
 export function explainRetry(alloc: Tasks, program: string, show: ShowId): Explanation | undefined {
-  for (const [task, { state, events }] of Object.entries(alloc.taskStates ?? {})) {
+  const failure = retriedFailure(alloc);
+  if (!failure) return undefined;
+  const { reason, hint } = explain(alloc, failure, program, show);
+  return { reason: `${reason}; the task waits for its next attempt`, hint };
+}
+
+export function awaitsRetry(alloc: Tasks): boolean {
+  return retriedFailure(alloc) !== undefined;
+}
+
+function retriedFailure({ taskStates }: Tasks): TaskFailure | undefined {
+  for (const [task, { state, events }] of Object.entries(taskStates ?? {})) {
     const [event, restart] = events?.slice(-2) ?? [];
-    if (state !== "pending" || !event || restart?.type !== "Restarting" || restart.startDelay === 0) continue;
-    const { reason, hint } = explain(alloc, { task, event }, program, show);
-    return { reason: `${reason}; the task waits for its next attempt`, hint };
+    if (state === "pending" && event && restart?.type === "Restarting" && restart.startDelay !== 0)
+      return { task, event };
   }
   return undefined;
 }

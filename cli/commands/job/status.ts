@@ -34,6 +34,7 @@ import { readNextLaunch, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { regionsText } from "./follow-rollout.ts";
 import { latestDeployment } from "./latest-deployment.ts";
+import { awaitsRetry } from "./failed-allocation.ts";
 import { placementFailure } from "./placement-failure.ts";
 import { listInAllRegions, showInAllRegions } from "./status-all-regions.ts";
 import { SUMMARY_HEADER, summaryRows } from "./summary.ts";
@@ -215,8 +216,8 @@ function evaluationTable(evaluations: readonly Evaluation[], verbose: boolean): 
 
 /** Explains the most recent failure among the allocations of this version of the job. */
 function latestFailure(allocs: readonly AllocListStub[], version: number): string | undefined {
-  const isBroken = ({ clientStatus, deploymentStatus }: AllocListStub): boolean =>
-    clientStatus === "failed" || deploymentStatus?.healthy === false;
+  const isBroken = (alloc: AllocListStub): boolean =>
+    alloc.clientStatus === "failed" || alloc.deploymentStatus?.healthy === false || awaitsRetry(alloc);
   const failed = allocs.filter((alloc) => alloc.jobVersion === version && isBroken(alloc));
   const newest = failed.toSorted((left, right) => left.modifyIndex - right.modifyIndex).at(-1);
   const failure = newest && lastTrouble(newest.taskStates);

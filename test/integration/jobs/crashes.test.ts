@@ -43,6 +43,7 @@ test("running an unchanged job fails while its task waits for another attempt", 
   await runUntil("Restarting", "unchanged", file);
   const { code, out } = await cli("job", "run", "-json", file);
   expect([code, out]).toEqual([1, expect.stringContaining(RETRY)]);
+  expect((await cli("job", "status", "unchanged")).out).toMatch(/Latest Failure\n[^]*Exit Code: 3/);
 });
 
 test("a restart fails if no task runs that it could restart", async () => {
