@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { Allocation, AllocListStub, JobListStub, TaskState } from "#core/model";
+import { Allocation, AllocListStub, JobListStub, TaskEvent, TaskState } from "#core/model";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { command } from "./restart.ts";
@@ -66,6 +66,15 @@ async function reschedule(later: Partial<Allocation>): Promise<{ code: number; t
   const { code, text } = await restart({ listed: [listed], read }, "reschedule");
   return { code, text };
 }
+
+test("an allocation that fails is reported with the reason of its task", async () => {
+  const events = [empty(TaskEvent, { type: "Terminated", exitCode: 3, displayMessage: "Exit Code: 3" })];
+  const taskStates = { main: empty(TaskState, { state: "dead", events }) };
+  expect(await reschedule({ desiredStatus: "run", clientStatus: "failed", taskStates })).toEqual({
+    code: 1,
+    text: expect.stringContaining('Task "main": Terminated: Exit Code: 3'),
+  });
+});
 
 test("-reschedule does not wait for a replacement of work that has finished since the command began", async () => {
   expect(await reschedule({ desiredStatus: "run", clientStatus: "complete" })).toEqual({

@@ -1,5 +1,5 @@
 import { err, ok, product, type Result, shortId } from "#core/base";
-import { Allocation, AllocListStub, type ClientStatus } from "#core/model";
+import { Allocation, AllocListStub, type ClientStatus, failureText, lastFailure } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswered } from "#cli/shell";
@@ -198,8 +198,8 @@ class Restart {
       if (this.#context.signal.aborted) return this.#failed(id, "interrupted");
       const read = await this.#read(id);
       if (!read.ok) return this.#failed(id, read.failure.message);
-      const { clientStatus, clientDescription } = read.value;
-      if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, clientDescription);
+      const { clientStatus } = read.value;
+      if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, reasonOfEnd(read.value));
       if (isDone(read.value)) return read;
       isExplained ||= this.#explainRetry(read.value) || (waitedMs >= PATIENCE_MS && this.#explainUnplaced(read.value));
     }
@@ -250,4 +250,9 @@ function hasFinished({ desiredStatus, clientStatus }: Allocation): boolean {
 function isBack({ taskStates }: Allocation, task: string, restarts: number): boolean {
   const state = taskStates?.[task];
   return state !== undefined && state.restarts > restarts && state.state !== "pending";
+}
+
+function reasonOfEnd({ clientStatus, clientDescription, taskStates }: Allocation): string {
+  const failure = clientStatus === "failed" ? lastFailure(taskStates) : undefined;
+  return failure ? `${clientDescription}: ${failureText(failure)}` : clientDescription;
 }
