@@ -187,6 +187,10 @@ export class PluginDriver implements Driver, PluginRole {
     return Promise.resolve(run ? ok(undefined) : noRun(runId));
   }
 
+  confirm(runId: string): Promise<Result<void>> {
+    return this.#runs.get(runId)?.run.confirm() ?? Promise.resolve(noRun(runId));
+  }
+
   async signal(runId: string, signal: string): Promise<Result<void>> {
     if (signal === "SIGKILL") return this.stop(runId, signal, 0);
     if (!this.#description?.canSignal) return err("bad_request", `the driver ${this.name} cannot send signals`);

@@ -50,7 +50,7 @@ class World {
       await sleep(this.time, Infinity, AbortSignal.any([closed, signal]));
       return closed.aborted ? GONE : err("cancelled", "Cancelled on client");
     };
-    return { closed, call };
+    return { closed, call, isHealthy: async () => !closed.aborted };
   }
 }
 
@@ -95,6 +95,20 @@ test("a task whose exit is never reported ends a minute after its kill timeout, 
   await world.time.pass(1_000);
   expect(world.exits).toMatchObject([{ unknownCause: expect.stringContaining("has not reported the exit") }]);
   expect(world.calls).toEqual(["RecoverTask", "WaitTask", "StopTask", "DestroyTask"]);
+});
+
+test("a task is confirmed only when a new process of the plugin has had time to report its exit", async () => {
+  const world = new World();
+  void world.run.follow();
+  await world.time.pass(5_000);
+  expect(await world.run.confirm()).toEqual(ok(undefined));
+  world.crash();
+  for (let step = 0; step < 3; step++) {
+    expect(await world.run.confirm()).toMatchObject({ failure: { code: "unavailable" } });
+    await world.time.pass(400);
+  }
+  await world.time.pass(1_000);
+  expect(await world.run.confirm()).toEqual(ok(undefined));
 });
 
 test("a flood of events is counted instead of passed on", async () => {

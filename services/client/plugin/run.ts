@@ -24,6 +24,8 @@ const RETRY_LONGEST_MS = 30_000;
 const DESTROY_MS = 60_000;
 /** The time that a plugin has to report the exit of a task, after it should have killed the task. */
 const KILLED_MS = 60_000;
+/** The time that a new process of the plugin has to report an exit that has happened in its absence. */
+const CATCH_UP_MS = 1_000;
 /** Each event of a task is written to the disk and sent to the servers. */
 const EVENT_RATE = { countMax: 10, periodMs: 10_000 };
 
@@ -66,6 +68,8 @@ export class PluginRun {
   #absence: TimerHandle | undefined;
   /** The number of recoveries in a row that a running plugin has put off, and its last reason. */
   #putOff = { count: 0, reason: "" };
+  /** Whether the plugin has only just taken over the task, so that it may be about to report an exit. */
+  #isCatchingUp = false;
   readonly #ended = new AbortController();
   /** Aborts when the exit of a killed task is no longer worth waiting for. */
   readonly #overdue = new AbortController();
@@ -117,6 +121,14 @@ export class PluginRun {
     return attached.ok ? ok(channel) : attached;
   }
 
+  /** Finds out whether the task still runs. See `Driver.confirm`. */
+  async confirm(): Promise<Result<void>> {
+    const isHealthy = this.#channel?.closed.aborted === false && (await this.#channel.isHealthy());
+    if (this.#record.exit) return err("not_found", "the task has ended");
+    if (!isHealthy) return err("unavailable", "the plugin has ended or does not answer");
+    return this.#isCatchingUp ? err("unavailable", "the plugin is still taking over the task") : ok(undefined);
+  }
+
   /** Asks the plugin to end the task. The request is repeated for each new process of the plugin. */
   stop(signal: string, timeoutMs: number): void {
     this.#wantedStop = { signal, timeoutMs };
@@ -165,7 +177,9 @@ export class PluginRun {
     const { taskId, exit } = this.#record;
     if (exit) return ok(exit);
     const { signal } = this.#overdue;
+    const catchUp = timeLimit(this.#host.plugin.context.timers, CATCH_UP_MS, () => (this.#isCatchingUp = false));
     const answer = await channel.call(Driver.method.waitTask, { taskId }, { timeoutMs: Infinity, signal });
+    catchUp.cancel();
     if (!answer.ok && signal.aborted)
       return err("timeout", `it has not reported the exit within ${KILLED_MS / 1000} s of the kill`);
     if (!answer.ok) return answer;
@@ -178,6 +192,7 @@ export class PluginRun {
     const { taskId, handle = "" } = this.#record;
     const request = { taskId, handle: fromBinary(TaskHandleSchema, Buffer.from(handle, "base64")) };
     const recovered = await channel.call(Driver.method.recoverTask, request);
+    this.#isCatchingUp = true;
     if (recovered.ok) this.#knownTo(channel);
     if (recovered.ok || !["timeout", "conflict"].includes(recovered.failure.code)) return recovered;
     // A plugin that is slow or suggests a retry must not make the task count as lost, because it would then run twice.

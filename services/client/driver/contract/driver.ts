@@ -101,6 +101,12 @@ export interface Driver {
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
   /** The time at which the process of a run has exited, if it has. Its watcher may not have been told yet. */
   exitTimeMs?(runId: string): ExitTime | undefined;
+  /**
+   * Asks the daemon or plugin behind this driver whether a run is still alive. Fails with `not_found` if the run has
+   * ended, and with `unavailable` if nobody can tell at the moment. A task must not be able to cause the latter. A driver
+   * that sees its processes itself needs only `exitTimeMs`.
+   */
+  confirm?(runId: string): Promise<Result<void>>;
   /** The processes of a run that was started or recovered, if they can be killed without this driver. */
   processesOf?(runId: string): ProcessSet | undefined;
   signal(runId: string, signal: string): Promise<Result<void>>;

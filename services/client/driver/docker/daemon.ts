@@ -6,6 +6,8 @@ import { connectionTo, type Endpoint } from "./endpoint.ts";
 
 /** The time limit for a request. A busy daemon can need minutes to create a container from a large image. */
 const ANSWER_MS = 300_000;
+/** A daemon answers a ping without waiting for any container, so it needs much less time for that. */
+const PING_ANSWER_MS = 10_000;
 const PING_EVERY_MS = 1_000;
 const PINGS_MAX = 300;
 const MESSAGE_MAX = 1_000;
@@ -32,10 +34,14 @@ export class Daemon {
    * Sends a request. `what` completes the error message "failed to …". Fails with `unavailable` if the daemon does not
    * answer.
    */
-  call<T>(what: string, request: (api: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<Result<T>> {
+  call<T>(
+    what: string,
+    request: (api: Docker, abortSignal: AbortSignal) => Promise<T>,
+    limitMs = ANSWER_MS,
+  ): Promise<Result<T>> {
     return new Promise((resolve) => {
       const abort = new AbortController();
-      const timer = timeLimit(this.#timers, ANSWER_MS, () => {
+      const timer = timeLimit(this.#timers, limitMs, () => {
         resolve(err("unavailable", `failed to ${what}: the daemon does not answer`));
         abort.abort();
       });
@@ -46,8 +52,18 @@ export class Daemon {
     });
   }
 
-  inspect(id: string): Promise<Result<Docker.ContainerInspectInfo>> {
-    return this.call("inspect the container", (api, abortSignal) => api.getContainer(id).inspect({ abortSignal }));
+  ping(): Promise<Result<unknown>> {
+    const request = async (_: Docker, signal: AbortSignal) =>
+      (await this.stream("GET", "/_ping", {}, signal)).toArray();
+    return this.call("reach the daemon", request, PING_ANSWER_MS);
+  }
+
+  inspect(id: string, limitMs = ANSWER_MS): Promise<Result<Docker.ContainerInspectInfo>> {
+    return this.call(
+      "inspect the container",
+      (api, abortSignal) => api.getContainer(id).inspect({ abortSignal }),
+      limitMs,
+    );
   }
 
   /**
@@ -106,7 +122,7 @@ export class Daemon {
     for (let pings = 0; pings < PINGS_MAX; pings++) {
       await this.pause(PING_EVERY_MS, signal);
       if (signal.aborted) return false;
-      if ((await this.call("reach the daemon", (api) => api.ping())).ok) return true;
+      if ((await this.ping()).ok) return true;
     }
     return false;
   }

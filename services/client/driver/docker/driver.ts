@@ -55,6 +55,7 @@ function containerDriver(setup: Setup): Driver {
     },
     recover: (runId, watcher) => lazy.use((all) => all.recover(runId, watcher)),
     signal: (runId, signal) => lazy.use((all) => all.withRun(runId, (run) => run.signal(signal))),
+    confirm: (runId) => lazy.use((all) => all.withRun(runId, (run) => run.confirm())),
     usage: (runId) => lazy.use((all) => all.withRun(runId, (run) => run.usage())),
     exec: (runId, request, signal) => lazy.use((all) => all.withRun(runId, (run) => run.exec(request, signal))),
     address: (runId) => lazy.loaded?.address(runId),

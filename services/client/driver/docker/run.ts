@@ -21,6 +21,7 @@ import { LogCopy } from "./log-copy.ts";
 import type { RunRecord } from "./records.ts";
 
 const RETRY_MS = 1_000;
+const CONFIRM_MS = 10_000;
 const HEALTH_EVERY_MS = 5_000;
 const HEALTH_OUTPUT_MAX = 200;
 const EXIT_KILLED = 137;
@@ -85,6 +86,16 @@ export class ContainerRun {
   detach(): void {
     this.#detached.abort();
     this.#following.abort();
+  }
+
+  /** Only a failed ping counts as an outage, because a container may be able to hold up the requests that concern it. */
+  async confirm(): Promise<Result<void>> {
+    const { daemon } = this.#parts;
+    const pinged = await daemon.ping();
+    if (!pinged.ok) return err("unavailable", pinged.failure.message);
+    const seen = await daemon.inspect(this.#record.containerId, CONFIRM_MS);
+    const hasEnded = seen.ok ? !isAlive(seen.value) : seen.failure.code === "not_found";
+    return hasEnded ? err("not_found", "the container has ended") : ok(undefined);
   }
 
   async signal(signal: string): Promise<Result<void>> {
