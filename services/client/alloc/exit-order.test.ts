@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { err, orThrow } from "#core/base";
+import { err, ok, orThrow } from "#core/base";
 import { Allocation, DisconnectStrategy, RestartPolicy, type Task } from "#core/model";
 import { events } from "#core/runner";
 import { empty } from "#core/schema";
@@ -48,7 +48,7 @@ async function runPair(lifecycle: Task["lifecycle"], leader = false) {
       return time.pass(5_000);
     },
   }));
-  return { runner, time, other: other!, main: main! };
+  return { runner, time, driver: runner.liveTasks()[0]!.driver, other: other!, main: main! };
 }
 
 test.each([
@@ -130,4 +130,34 @@ test.each([
   await other.report(each.code, each.cause);
   expect(runner.report.status.status).toBe(each.isKill ? "complete" : "failed");
   expect(JSON.stringify(runner.report.taskStates).includes("stop_on_client_after")).toBe(each.isKill);
+});
+
+const AWAY = err("unavailable", "the daemon does not answer");
+const requests = [
+  ["restart", (task: TaskRunner) => void task.restart("a template has changed"), "Restart Signaled"],
+  ["failure", (task: TaskRunner) => task.fail(events.killingFailed("Vault: the token has expired")), "Killing"],
+] as const;
+
+test.each(requests)("a %s spares work that has finished while its driver was away", async (_, request) => {
+  const { runner, time, driver, main } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(AWAY);
+  request(runner.templates[1] as TaskRunner);
+  await time.pass(5_000);
+  driver.confirm = () => Promise.resolve(err("not_found", "the container has ended"));
+  await time.pass(5_000);
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test.each(requests)("a %s waits until the driver finds the task running", async (_, request, type) => {
+  const { runner, time, driver } = await runPair(SIDECAR);
+  const count = () => runner.report.taskStates["main"]?.events?.filter((event) => event.type === type).length;
+  const confirm = vi.fn<NonNullable<Driver["confirm"]>>().mockResolvedValue(AWAY);
+  driver.confirm = confirm;
+  for (let repeat = 0; repeat < 100; repeat++) request(runner.templates[1] as TaskRunner);
+  await time.pass(500);
+  expect([count(), confirm.mock.calls.length]).toEqual([0, 1]);
+  confirm.mockResolvedValue(ok(undefined));
+  await time.pass(1_000);
+  expect(count()).toBeGreaterThan(0);
 });

@@ -244,7 +244,7 @@ export class AllocRunner {
   }
 
   restart(task: string): void {
-    this.#task(task).restart("User requested task to restart");
+    void this.#task(task).restart("User requested task to restart");
   }
 
   /** Runs the whole lifecycle again, including the prestart and poststart tasks that have finished. */
@@ -256,7 +256,7 @@ export class AllocRunner {
   #restartFailing({ name, restart }: Pick<Check, "name" | "restart">): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
     for (const { spec } of this.#machine.namedOrMainTasks(restart?.tasks ?? []))
-      this.#task(spec.name).restart(reason, true);
+      void this.#task(spec.name).restart(reason, true);
   }
 
   #upMs(names: readonly string[]): number | undefined {

@@ -18,6 +18,7 @@ import type { TaskTemplates } from "#client/template";
 import { untilAborted } from "#client/waiting";
 import { absentDriver } from "./absent-driver.ts";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
+import { HeldRequests } from "./driver-absence.ts";
 import type { Setbacks } from "./exit-order.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
 import { combined, type HookRunner } from "./hooks/hook-runner.ts";
@@ -73,7 +74,8 @@ export class TaskRunner implements TaskControl {
   readonly #resources: Disposable[] = [];
   #released: Promise<void> = Promise.resolve();
   readonly #killSignals: KillSignals;
-  /** A failure that a hook has reported after the task had already exited. */
+  readonly #held: HeldRequests;
+  /** A failure that a hook has reported when the task may already have exited. */
   #lateFailure: EventDraft | undefined;
   /** A run that may already have a process, which only its start can find. */
   #adoptedRun: number | undefined;
@@ -85,6 +87,13 @@ export class TaskRunner implements TaskControl {
     this.#host = host;
     const armTimeout = (delayMs: number): void => this.#arm("kill", delayMs);
     this.#killSignals = new KillSignals({ machine, task: this, host, armTimeout });
+    this.#held = new HeldRequests({
+      task: this,
+      timers: host.environment.timers,
+      liveRunId: () => (machine.hasProcess ? this.runId(machine.run) : undefined),
+      ending: () => this.#ending.signal,
+      note: (event) => this.#note(event),
+    });
   }
 
   get name(): string {
@@ -163,16 +172,23 @@ export class TaskRunner implements TaskControl {
   }
 
   /** Does nothing if the task has already exited, because finished work would run again. Its restart policy decides. */
-  restart(reason: string, isFailure = false): void {
-    if (!this.hasUnreportedExit) this.#feed({ kind: "restart", reason, isFailure });
+  restart(reason: string, isFailure = false): Promise<void> {
+    return this.#held.unlessExited("restart", () => this.#feed({ kind: "restart", reason, isFailure }));
   }
 
   /** An exit that came first is handled first, so that finished work does not count as failed. */
   fail(event: EventDraft): void {
     this.#host.setbacks.add(this, () => {
-      if (this.hasUnreportedExit) this.#lateFailure ??= event;
-      else this.#feed({ kind: "fail", event });
+      this.#lateFailure ??= event;
+      if (this.canFinishWork) void this.#held.unlessExited("stop", () => this.#failNow());
+      else if (!this.hasUnreportedExit) this.#failNow();
     });
+  }
+
+  #failNow(): void {
+    const event = this.#lateFailure;
+    this.#lateFailure = undefined;
+    if (event) this.#feed({ kind: "fail", event });
   }
 
   keepOpen(resource: Disposable): void {
@@ -434,8 +450,7 @@ export class TaskRunner implements TaskControl {
       for (const input of watchdogInputs(this.#inJob(), exit, this.#host.machine)) this.#feed(input);
     this.#isUnsure = false;
     if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
-    if (this.#lateFailure) this.#feed({ kind: "fail", event: this.#lateFailure });
-    this.#lateFailure = undefined;
+    this.#failNow();
   }
 
   #watch(run: number): RunWatcher & { readonly hasExited: boolean } {

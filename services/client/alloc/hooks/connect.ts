@@ -47,9 +47,10 @@ export const envoyControlPlane: TaskHook = {
     return written.ok ? ok({}) : recoverable(`cannot configure the proxy: ${written.failure.message}`);
   },
   resume(context) {
-    void outlastNodeTrouble(context, "take over the proxy", () => serve(context)).then(
-      (served) =>
-        served?.ok === false && context.control.restart(`cannot take over the proxy: ${served.failure.message}`),
+    void outlastNodeTrouble(context, "take over the proxy", () => serve(context)).then((served) =>
+      served?.ok === false
+        ? context.control.restart(`cannot take over the proxy: ${served.failure.message}`)
+        : undefined,
     );
   },
 };

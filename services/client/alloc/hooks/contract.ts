@@ -53,7 +53,8 @@ export interface TaskContext extends AllocContext, TaskInJob {
 export interface TaskControl {
   /** Waits until the task runs, and returns the id of the run. Returns undefined if the task will not run again. */
   running(): Promise<string | undefined>;
-  restart(reason: string): void;
+  /** Resolves when the restart is recorded or no longer needed, or when the agent stops. It waits for an absent driver. */
+  restart(reason: string): Promise<void>;
   /** Stops the task for good and marks it as failed. */
   fail(event: EventDraft): void;
   /** Keeps a resource open until the next start, or until the task has shut down completely. */

@@ -59,6 +59,6 @@ export class LeasedBlocks implements Disposable {
     const [block] = started.leases.find(([name, hash]) => (this.#newest.get(name) ?? hash) !== hash) ?? [];
     if (block === undefined) return;
     this.#isOver = true;
-    control.restart(`Vault: the lease of secret "${block}" was replaced`);
+    await control.restart(`Vault: the lease of secret "${block}" was replaced`);
   }
 }

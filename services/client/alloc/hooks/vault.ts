@@ -150,9 +150,11 @@ class TaskWithVault implements VaultTask {
     if (written === undefined || hashOf(this.#token ?? token) !== hashOf(token)) return;
     if (!written.ok) this.tell(`the new token cannot be written: ${written.failure.message}`);
     const reason = "Vault: new Vault token acquired";
-    if (this.block.changeMode === "restart") control.restart(reason);
+    if (this.block.changeMode === "restart") await control.restart(reason);
     if (this.block.changeMode === "signal") await this.#signal(runId, reason);
-    this.#remember({ tokenHash: hashOf(token) });
+    // If the agent has stopped during a wait for the driver, the next agent must tell the task.
+    if (!this.#context.signal.aborted && hashOf(this.#token ?? token) === hashOf(token))
+      this.#remember({ tokenHash: hashOf(token) });
   }
 
   async #signal(runId: string, reason: string): Promise<void> {
