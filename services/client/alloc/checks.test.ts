@@ -1,6 +1,7 @@
 import { Socket } from "node:net";
+import { PassThrough, Readable } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { err } from "#core/base";
+import { err, ok } from "#core/base";
 import type { WatchedCheck } from "#core/consul";
 import { afterAnswer, type Check, newCheckState, type Probe } from "#core/discovery";
 import { Prober } from "#client/checks";
@@ -42,6 +43,38 @@ test.each([
   await timers.pass(500);
   stop.abort();
   expect(statuses).toEqual(expected);
+});
+
+const AWAY = err("unavailable", "the daemon does not answer");
+const session = (code: number) => {
+  const streams = {
+    stdin: new PassThrough(),
+    stdout: Readable.from([Buffer.from(AWAY.failure.message)]),
+    stderr: new PassThrough(),
+  };
+  return Promise.resolve(ok({ ...streams, exited: Promise.resolve(code), resize: () => undefined }));
+};
+
+test.each<[string, NonNullable<Driver["exec"]>]>([
+  ["cannot start", () => Promise.resolve(err("io", "the connection was reset"))],
+  ["is cut off", () => session(137)],
+  ["hangs", () => new Promise(() => undefined)],
+])("a script check that %s fails only if its driver answers", async (_, exec) => {
+  const [timers, stop, statuses] = [new ManualTime(), new AbortController(), [] as string[]];
+  const driver: Partial<Driver> = { exec, confirm: () => Promise.resolve(AWAY) };
+  const check: Partial<WatchedCheck> = { script: { task: "main", command: [] }, timeoutMs: 1000, intervalMs: 1000 };
+  void repeatScript(check as WatchedCheck, {
+    timers,
+    signal: stop.signal,
+    liveTasks: () => [{ task: "main", runId: "run", driver: driver as Driver }],
+    report: ({ Status }) => statuses.push(Status),
+  });
+  for (let step = 0; step < 10; step++) await timers.pass(500);
+  expect(statuses).toEqual([]);
+  driver.confirm = () => Promise.resolve(ok(undefined));
+  for (let step = 0; step < 10; step++) await timers.pass(500);
+  stop.abort();
+  expect(statuses).toContain("critical");
 });
 
 test("an allocation is told only of the answers that change its health or the readiness of a service", async () => {

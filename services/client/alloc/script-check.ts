@@ -3,6 +3,7 @@ import { scriptStatus, type WatchedCheck } from "#core/consul";
 import { formatDuration } from "#core/values";
 import type { Driver } from "#client/driver/contract";
 import { sleep, timeLimit } from "#client/waiting";
+import { meansAbsence } from "./driver-absence.ts";
 
 /** The maximum length of a check's output. Consul does not store more than this. */
 const OUTPUT_LENGTH_MAX = 4_096;
@@ -30,14 +31,7 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
   const { timers, signal } = host;
   let latest: ScriptResult | undefined;
   while (!signal.aborted) {
-    const over = new AbortController();
-    signal.addEventListener("abort", () => over.abort(), { signal: over.signal });
-    const late = critical(`the script took more than ${formatDuration(check.timeoutMs * 1e6)}`);
-    const result = await Promise.race([
-      runScript(check, host, over.signal).catch((thrown: unknown) => notRun(failureOf(thrown).message)),
-      expiry(timers, check.timeoutMs, over.signal).then(() => late),
-    ]);
-    over.abort();
+    const result = await attempt(check, host);
     // The earlier result is repeated if there is no new one, because Consul fails a check that is not renewed.
     latest = result ?? latest;
     if (latest && !host.signal.aborted) host.report(latest);
@@ -45,21 +39,33 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
   }
 }
 
+/** Runs the script once. Returns undefined if the outcome says nothing about the task. */
+async function attempt(check: WatchedCheck, host: ScriptHost): Promise<ScriptResult | undefined> {
+  const { timers, signal } = host;
+  const live = host.liveTasks().find(({ task }) => task === check.script?.task);
+  if (!live) return critical("the task of the script is not running");
+  const over = new AbortController();
+  signal.addEventListener("abort", () => over.abort(), { signal: over.signal });
+  const late = critical(`the script took more than ${formatDuration(check.timeoutMs * 1e6)}`);
+  const result = await Promise.race([
+    runScript(check, live, over.signal).catch((thrown: unknown) => notRun(failureOf(thrown).message)),
+    expiry(timers, check.timeoutMs, over.signal).then(() => late),
+  ]);
+  over.abort();
+  if (result?.Status !== "critical" || signal.aborted) return result;
+  // An outage of the driver can look like an error, a timeout or an exit code, so only the driver can rule it out.
+  return meansAbsence(await live.driver.confirm?.(live.runId)) ? undefined : result;
+}
+
 /** Resolves when the time is up, or as soon as `signal` aborts. */
 function expiry(timers: Timers, limitMs: number, signal: AbortSignal): Promise<void> {
   return sleep({ after: (delayMs, end) => timeLimit(timers, delayMs, end) }, limitMs, signal);
 }
 
-async function runScript(
-  check: WatchedCheck,
-  host: ScriptHost,
-  signal: AbortSignal,
-): Promise<ScriptResult | undefined> {
+async function runScript(check: WatchedCheck, live: LiveTask, signal: AbortSignal): Promise<ScriptResult | undefined> {
   const { script, timeoutMs: scriptTimeoutMs } = check;
-  const live = host.liveTasks().find(({ task }) => task === script?.task);
-  if (!live || !script) return critical("the task of the script is not running");
   if (!live.driver.exec) return critical(`the driver "${live.driver.name}" cannot run commands`);
-  const request = { command: script.command, terminal: undefined, scriptTimeoutMs };
+  const request = { command: script?.command ?? [], terminal: undefined, scriptTimeoutMs };
   const session = await live.driver.exec(live.runId, request, signal);
   if (!session.ok) return notRun(session.failure.message);
   const { stdin, stdout, stderr, exited } = session.value;
