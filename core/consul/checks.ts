@@ -13,6 +13,8 @@ export interface CheckVerdict {
 interface Observation {
   /** Undefined while Consul is unavailable or lacks the check. The check then neither passes nor restarts tasks. */
   readonly result: ListedCheck | undefined;
+  /** The status of the agent's latest attempt to run a script check, if that attempt had a result. */
+  readonly ownStatus?: string | undefined;
   readonly nowMs: number;
   /** The time for which the tasks have been running. Undefined if any of them is not running. */
   readonly upMs: number | undefined;
@@ -25,13 +27,15 @@ interface Observation {
 export function judgeCheck(
   check: WatchedCheck,
   before: CheckVerdict | undefined,
-  { result, nowMs, upMs }: Observation,
+  { result, ownStatus, nowMs, upMs }: Observation,
 ): CheckVerdict {
   const { restart, onUpdate, intervalMs } = check;
   const status = result?.Status;
   const isPassing = status === "passing" || (status === "warning" && onUpdate === "ignore_warnings");
   const passingSinceMs = isPassing ? (before?.passingSinceMs ?? nowMs) : undefined;
-  const isFailing = status === "critical" || (status === "warning" && check.restartsOnWarning);
+  // Consul also fails a script check that the agent has not renewed, and keeps a failure that the agent cannot recheck.
+  const statuses = check.script ? [status, ownStatus] : [status];
+  const isFailing = statuses.every((each) => each === "critical" || (each === "warning" && check.restartsOnWarning));
   // After a restart of Consul, a check is critical and has no output until it has run. That must not count as a
   // failure.
   if (!restart || !result?.Output || !isFailing || upMs === undefined || upMs < restart.graceMs)

@@ -31,6 +31,7 @@ interface Followed {
   readonly stop: AbortController;
   verdict?: CheckVerdict;
   result?: ListedCheck | undefined;
+  ownStatus?: string | undefined;
   /** The time at which the results of the check began to block a rollout. */
   blockingSinceMs?: number | undefined;
 }
@@ -122,11 +123,19 @@ export class ConsulServices {
 
   #begin(check: WatchedCheck, registry: Registry): void {
     const stop = new AbortController();
-    this.#checks.set(check.id, { stop });
+    const followed: Followed = { stop };
+    this.#checks.set(check.id, followed);
     if (!check.script) return;
     const report = registry.reportScript.bind(registry, check.id);
     stop.signal.addEventListener("abort", () => report(undefined));
-    void repeatScript(check, { ...this.#hooks, timers: this.#environment.timers, signal: stop.signal, report });
+    const attempted = (status: string | undefined): void => void (followed.ownStatus = status);
+    void repeatScript(check, {
+      ...this.#hooks,
+      timers: this.#environment.timers,
+      signal: stop.signal,
+      report,
+      attempted,
+    });
   }
 
   #synced(): void {
@@ -172,7 +181,7 @@ export class ConsulServices {
     const nowMs = this.#environment.clock.monotonicMs();
     const upMs = check.restart && this.#hooks.upMs(check.restart.tasks);
     followed.result = result;
-    followed.verdict = judgeCheck(check, followed.verdict, { result, nowMs, upMs });
+    followed.verdict = judgeCheck(check, followed.verdict, { result, ownStatus: followed.ownStatus, nowMs, upMs });
     const isBlocking =
       Boolean(result?.Output) && check.onUpdate !== "ignore" && followed.verdict.passingSinceMs === undefined;
     followed.blockingSinceMs = isBlocking ? (followed.blockingSinceMs ?? nowMs) : undefined;

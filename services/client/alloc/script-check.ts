@@ -24,6 +24,8 @@ interface ScriptHost {
   readonly signal: AbortSignal;
   readonly liveTasks: () => readonly LiveTask[];
   readonly report: (result: ScriptResult) => void;
+  /** Called after each attempt, with undefined if it says nothing about the task. */
+  readonly attempted?: (status: string | undefined) => void;
 }
 
 /** Runs the command of a check inside its task until the signal aborts. */
@@ -32,6 +34,7 @@ export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promi
   let latest: ScriptResult | undefined;
   while (!signal.aborted) {
     const result = await attempt(check, host);
+    host.attempted?.(result?.Status);
     // The earlier result is repeated if there is no new one, because Consul fails a check that is not renewed.
     latest = result ?? latest;
     if (latest && !host.signal.aborted) host.report(latest);
