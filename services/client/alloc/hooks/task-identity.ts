@@ -3,7 +3,8 @@ import { err, failureOf, ok, type Result, retryClass } from "#core/base";
 import type { WorkloadIdentity } from "#core/model";
 import { events } from "#core/runner";
 import { interpolate } from "#client/task";
-import { sleep } from "#client/waiting";
+import { sleep, untilAborted } from "#client/waiting";
+import { sendChangeSignal } from "./change-signal.ts";
 import type { HookMemory, HookResult, TaskContext } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
 import { writeToken } from "./token-file.ts";
@@ -11,6 +12,8 @@ import { writeToken } from "./token-file.ts";
 /** The time for which a restarting task waits for a new token. After that, it starts with its previous token. */
 const RESTART_PATIENCE_MS = 2_000;
 const RENEWAL_MS_MIN = 5_000;
+/** The longest time for which a renewal waits for the driver. Half the life of a token may be too long for a timer. */
+const DRIVER_PATIENCE_MS = 3_600_000;
 const RETRY_FIRST_MS = 500;
 const RETRY_MS_MAX = 15_000;
 /** The maximum time between checks of a token's age. Tokens expire by the wall clock, which may jump during a wait. */
@@ -85,7 +88,11 @@ export class TaskIdentity {
   /** Returns the time until half of the token's life is over. */
   #remainingMs(): number {
     const ageMs = this.#context.environment.clock.nowMs() - (this.#stored?.receivedMs ?? 0);
-    return ageMs < 0 ? 0 : Math.max(0, Math.max(this.#block.ttlNs / 2e6, RENEWAL_MS_MIN) - ageMs);
+    return ageMs < 0 ? 0 : Math.max(0, this.#halfLifeMs - ageMs);
+  }
+
+  get #halfLifeMs(): number {
+    return Math.max(this.#block.ttlNs / 2e6, RENEWAL_MS_MIN);
   }
 
   async #renew(): Promise<Result<void>> {
@@ -95,22 +102,32 @@ export class TaskIdentity {
     const written = this.#writeFile(token.value);
     if (!written.ok) return written;
     this.#store(token.value, 0);
-    await this.#tellTask();
-    return ok(this.#store(token.value, receivedMs));
+    const overdue = new AbortController();
+    // The wait for an absent driver must not let the token expire. The next renewal tells the task instead.
+    const patienceMs = Math.min(this.#halfLifeMs, DRIVER_PATIENCE_MS);
+    const timer = this.#context.environment.timers.after(patienceMs, () => overdue.abort());
+    const isTold = await this.#tellTask(overdue.signal).finally(() => timer.cancel());
+    return ok(isTold ? this.#store(token.value, receivedMs) : undefined);
   }
 
-  async #tellTask(): Promise<void> {
+  /** Returns false if the driver was still away when `overdue` aborted. */
+  async #tellTask(overdue: AbortSignal): Promise<boolean> {
     const { changeMode, changeSignal } = this.#block;
-    const { control, driver, signal } = this.#context;
-    if (changeMode !== "restart" && changeMode !== "signal") return;
+    const { control, signal } = this.#context;
+    if (changeMode !== "restart" && changeMode !== "signal") return true;
     const runId = await control.running();
-    if (runId === undefined || signal.aborted) return;
+    if (runId === undefined || signal.aborted) return true;
     const reason = this.#named("new token acquired");
-    if (changeMode === "restart") return control.restart(reason);
+    if (changeMode === "restart") {
+      await untilAborted(overdue, control.restart(reason));
+      return !overdue.aborted;
+    }
     this.#context.emit(events.signaling(changeSignal, reason));
-    const sent = await driver.signal(runId, changeSignal);
-    if (!sent.ok && sent.failure.code !== "not_found")
+    const waiting = { ...this.#context, signal: AbortSignal.any([signal, overdue]) };
+    const sent = await sendChangeSignal(waiting, runId, changeSignal);
+    if (sent?.ok === false && sent.failure.code !== "not_found")
       this.#warn(`${changeSignal} cannot be sent: ${sent.failure.message}`);
+    return sent !== undefined;
   }
 
   async #askUntilAnswered(): Promise<Result<string>> {

@@ -4,6 +4,7 @@ import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
 import { timeLimit } from "#client/waiting";
+import { sendChangeSignal } from "./change-signal.ts";
 import type { TaskContext } from "./contract.ts";
 import { outlastNodeTrouble } from "./node-trouble.ts";
 
@@ -40,8 +41,8 @@ export class TemplateChanges {
   signal(signal: string): Promise<void> {
     return this.#unlessSeen(signal, async (runId) => {
       this.#context.emit(events.signaling(signal, "Template re-rendered"));
-      const sent = await this.#context.driver.signal(runId, signal);
-      if (sent.ok || sent.failure.code === "not_found") return;
+      const sent = await sendChangeSignal(this.#context, runId, signal);
+      if (!sent || sent.ok || sent.failure.code === "not_found") return;
       this.#context.emit(events.hookFailed(`Template failed to send signal ${signal}: ${sent.failure.message}`));
     });
   }

@@ -5,6 +5,7 @@ import { LEASE_END_DETAIL } from "#core/leases";
 import type { Vault } from "#core/model";
 import { events } from "#core/runner";
 import type { TaskSecrets, TaskSession, VaultTask } from "#client/vault";
+import { sendChangeSignal } from "./change-signal.ts";
 import type { Additions, HookMemory, TaskContext, TaskHook } from "./contract.ts";
 import { outlastNodeTrouble } from "./node-trouble.ts";
 import { writeToken } from "./token-file.ts";
@@ -77,6 +78,8 @@ class TaskWithVault implements VaultTask {
   readonly block: Vault;
   readonly #context: TaskContext;
   readonly #memory: HookMemory<VaultState>;
+  /** Ends the wait of a signal when a newer token has its own, so that signals cannot pile up. */
+  #signalling: AbortController | undefined;
 
   constructor(context: TaskContext, memory: HookMemory<VaultState>) {
     const { task, job } = context;
@@ -160,8 +163,12 @@ class TaskWithVault implements VaultTask {
   async #signal(runId: string, reason: string): Promise<void> {
     const signal = this.block.changeSignal.toUpperCase();
     this.#context.emit(events.signaling(signal, reason));
-    const sent = await this.#context.driver.signal(runId, signal);
-    if (!sent.ok && sent.failure.code !== "not_found") this.tell(`${signal} cannot be sent: ${sent.failure.message}`);
+    this.#signalling?.abort();
+    this.#signalling = new AbortController();
+    const over = AbortSignal.any([this.#context.signal, this.#signalling.signal]);
+    const sent = await sendChangeSignal({ ...this.#context, signal: over }, runId, signal);
+    if (sent?.ok === false && sent.failure.code !== "not_found")
+      this.tell(`${signal} cannot be sent: ${sent.failure.message}`);
   }
 
   #writeFile(token: Secret): Result<unknown> {
