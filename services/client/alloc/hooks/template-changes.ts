@@ -4,12 +4,15 @@ import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
 import { timeLimit } from "#client/waiting";
+import { meansAbsence, outlastAbsence, waitingEvent } from "../driver-absence.ts";
 import { sendChangeSignal } from "./change-signal.ts";
 import type { TaskContext } from "./contract.ts";
 import { outlastNodeTrouble } from "./node-trouble.ts";
 
 const SCRIPT_TIMEOUT_MS = 5_000;
 const SCRIPT_TIMEOUT_MS_MAX = 86_400_000;
+/** A script whose driver goes away this often while it runs may be the cause of that, and counts as failed. */
+const SCRIPT_OUTAGES_MAX = 5;
 
 /** Tells a task that its templates have changed, as their `change_mode` says. Each action waits until the task runs. */
 export class TemplateChanges {
@@ -49,7 +52,7 @@ export class TemplateChanges {
 
   runScript(script: ChangeCommand): Promise<void> {
     return this.#enqueue(script, async (runId) => {
-      const ran = await outlastNodeTrouble(this.#context, `run ${script.command}`, () => this.#execute(runId, script));
+      const ran = await this.#runDespiteOutages(runId, script);
       // A script that ended together with its task has not failed.
       if (!ran || (await this.#context.control.running()) !== runId) return;
       const what = `script ${script.command} with arguments [${script.args.join(" ")}]`;
@@ -77,6 +80,27 @@ export class TemplateChanges {
       .catch((thrown: unknown) => this.#context.emit(events.hookFailed(`template: ${failureOf(thrown).message}`)));
     this.#waiting.set(key, this.#last);
     return this.#last;
+  }
+
+  /** Returns undefined if the run ends first. A script that an outage of the driver has cut off runs again. */
+  async #runDespiteOutages(runId: string, script: ChangeCommand): Promise<Result<void> | undefined> {
+    const what = `run ${script.command}`;
+    for (let outages = 0; await this.#awaitDriver(runId, what); outages++) {
+      const ran = await outlastNodeTrouble(this.#context, what, () => this.#execute(runId, script));
+      if (!ran || ran.ok || outages === SCRIPT_OUTAGES_MAX) return ran;
+      // An outage can look like an error, a timeout or an exit code, so only the driver can rule it out.
+      const seen = await this.#context.driver.confirm?.(runId);
+      if (!meansAbsence(seen)) return seen?.ok === false ? undefined : ran;
+    }
+    return undefined;
+  }
+
+  /** Waits while the driver is away, and returns whether the run is still alive. */
+  async #awaitDriver(runId: string, what: string): Promise<boolean> {
+    const { environment, driver, signal } = this.#context;
+    const waits = (reason: string): void => this.#context.emit(waitingEvent(what, reason));
+    const confirm = async (): Promise<Result<void>> => (await driver.confirm?.(runId)) ?? ok(undefined);
+    return (await outlastAbsence({ timers: environment.timers, signal, waits }, confirm))?.ok === true;
   }
 
   async #execute(runId: string, script: ChangeCommand): Promise<Result<void>> {
