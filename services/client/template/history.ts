@@ -19,10 +19,13 @@ export type TemplateMarks = Readonly<
 export class TemplateHistory {
   readonly #earlier: TemplateMarks;
   #marks: TemplateMarks;
+  /** The marks at the latest time when the task had been told of all changes. */
+  #told: TemplateMarks;
 
   constructor(earlier: TemplateMarks) {
     this.#earlier = earlier;
     this.#marks = earlier;
+    this.#told = earlier;
   }
 
   get marks(): TemplateMarks {
@@ -35,6 +38,14 @@ export class TemplateHistory {
 
   hasChanged(id: string): boolean {
     return this.wasRendered(id) && this.#earlier[id]?.output !== this.#marks[id]?.output;
+  }
+
+  noteTold(): void {
+    this.#told = this.#marks;
+  }
+
+  isUntold(id: string): boolean {
+    return this.#told[id]?.output !== this.#marks[id]?.output;
   }
 
   hasInputs(id: string, inputs: string): boolean {

@@ -26,6 +26,7 @@ interface Parts {
   readonly watches: TaskWatches;
   readonly renderings: Renderings;
   readonly unwritten: ReadonlyMap<string, string>;
+  readonly obstacle: string | undefined;
 }
 
 /** Describes the templates of a task. All strings are redacted, because a template can build a path from a secret. */
@@ -105,7 +106,9 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
   const sources = used.map((dependency) => sourceOf(dependency, missingNames.has(dependency.name), watches));
   const isAnonymous = used.some((dependency) => watches.describe(dependency).isAnonymous);
   const change = renderings.history.marks[id]?.change;
-  const settledState = isPending || unwritten.has(id) ? "pending" : "current";
+  const isUntold = block.changeMode !== "noop" && renderings.history.isUntold(id);
+  const delay = unwritten.get(id) ?? (isUntold ? parts.obstacle : undefined);
+  const settledState = isPending || delay !== undefined ? "pending" : "current";
   return empty(TemplateStatus, {
     destination: relative(taskDirectory, destination),
     language: text.dialect,
@@ -115,7 +118,7 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
     renderTimeMs: renderings.last(id)?.timeMs ?? change?.timeMs ?? 0,
     changeTimeMs: change?.timeMs ?? 0,
     changeReason: change?.reason ?? "",
-    warning: unwritten.get(id) ?? (isAnonymous ? ANONYMOUS_TEXT : ""),
+    warning: delay ?? (isAnonymous ? ANONYMOUS_TEXT : ""),
     sourceCount: sources.length,
     sources: sources.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, listedMax),
   });

@@ -37,6 +37,8 @@ export interface TemplateObserver {
   restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
   signal(signal: string): void | Promise<void>;
   runScript(script: ChangeCommand): void | Promise<void>;
+  /** Returns the reason why the task cannot be told of changes at the moment, if there is one. */
+  obstacle?(): string | undefined;
   /**
    * Reports that the task has been told of all changes. The marks must be stored, so that a restarted agent can tell
    * what has changed since.
@@ -170,6 +172,7 @@ export class TaskTemplates {
       watches: this.#watches,
       renderings: this.#renderings,
       unwritten: new Map([...this.#unwritten, ...this.#renderRetries.warnings]),
+      obstacle: this.#options.observer.obstacle?.(),
     };
     return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
   }
@@ -424,8 +427,9 @@ export class TaskTemplates {
    */
   #tellDelivered(): void {
     if (this.#unwritten.size > 0) return;
-    if (this.#set.isReady && this.#deliveries.isIdle && !this.#isRendering && !this.#hasEnded)
-      this.#options.observer.delivered?.(this.#renderings.history.marks);
+    if (!this.#set.isReady || !this.#deliveries.isIdle || this.#isRendering || this.#hasEnded) return;
+    this.#renderings.history.noteTold();
+    this.#options.observer.delivered?.(this.#renderings.history.marks);
   }
 
   /**

@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, type TestContext, test } from "vitest";
+import { identify } from "#client/process";
 import {
   type AllocRow,
   BUSYBOX_IMAGE,
@@ -148,4 +149,44 @@ withDaemon("tasks survive a killed dockerd, and the node reports the driver as u
   await logIs("before\nmeanwhile\n".repeat(2));
   await node.agent.call("/v1/job/kept", undefined, "DELETE");
   await noContainers(node);
+});
+
+withDaemon.for(kinds)("a template that changes while %s is away takes effect afterwards", async (kind, context) => {
+  const node = await startNode(kind, context);
+  const setValue = (v: string) => node.agent.call("/v1/var/k", { Items: { v } });
+  const script = `trap 'echo signalled >>/local/log' HUP; echo started >>/local/log
+    until [ -e /local/go ]; do sleep 0.1; done`;
+  const run = (name: string, change: object) => {
+    const template = { DestPath: "local/v", EmbeddedTmpl: '{{with nomadVar "k"}}{{.v}}{{end}}', Splay: 0, ...change };
+    return node.run(name, script, { task: { Templates: [template] } });
+  };
+  const ChangeScript = { Command: "sh", Args: ["-c", "echo ran >>/local/log"], Timeout: 30e9, FailOnError: true };
+  await setValue("1");
+  const [finished, signalled, scripted] = await Promise.all([
+    run("finished", { ChangeMode: "restart" }),
+    run("signalled", { ChangeMode: "signal", ChangeSignal: "SIGHUP" }),
+    run("scripted", { ChangeMode: "script", ChangeScript }),
+  ]);
+  const logOf = (allocation: AllocRow) => node.read(allocation, "main/local/log");
+  const statusOf = ({ ID }: AllocRow) => command(node, "alloc", "template", "status", ID);
+  const [container = ""] = await node.daemon.containers(finished.ID);
+  const pid = (await node.daemon.command("inspect", "--format", "{{.State.Pid}}", container)).trim();
+
+  await node.daemon.kill();
+  writeFileSync(node.path(finished, "main/local/go"), "");
+  await until("the work is done", () => identify(Number(pid)) === undefined);
+  await setValue("2");
+  for (const name of ["finished", "signalled", "scripted"])
+    await until(`${name} has noticed the change`, async () =>
+      (await node.allocations(name)).some((each) => !eventLines(each).at(-1)?.startsWith("Started")),
+    );
+  context.expect.soft(await statusOf(signalled)).toMatch(/State += pending/);
+
+  await node.daemon.resume();
+  await node.reached("finished", "complete");
+  context.expect.soft(logOf(finished)).toBe("started\n");
+  await until("the script has run", () => logOf(scripted) === "started\nran\n");
+  await until("the signal has arrived", () => logOf(signalled) === "started\nsignalled\n");
+  await until("the template is current", async () => /State += current/.test(await statusOf(signalled)));
+  await node.reached("scripted", "running");
 });

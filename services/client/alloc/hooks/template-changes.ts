@@ -1,5 +1,5 @@
 import { err, failureOf, ok, type Result } from "#core/base";
-import { events } from "#core/runner";
+import { type EventDraft, events } from "#core/runner";
 import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
@@ -25,9 +25,15 @@ export class TemplateChanges {
    */
   readonly #unseen = new Set<string>();
   #last: Promise<void> = Promise.resolve();
+  #obstacle: string | undefined;
 
   constructor(context: TaskContext) {
     this.#context = context;
+  }
+
+  /** The reason why the queued actions cannot be carried out at the moment, if their driver is away. */
+  get obstacle(): string | undefined {
+    return this.#obstacle;
   }
 
   /** Notes that the task is about to start with the newest files. */
@@ -36,15 +42,17 @@ export class TemplateChanges {
   }
 
   restart(): Promise<void> {
-    return this.#unlessSeen("restart", () =>
-      this.#context.control.restart("Template with change_mode restart re-rendered"),
-    );
+    return this.#unlessSeen("restart", async (runId) => {
+      // The restart would wait for the driver too, but the status of the templates would not show that.
+      if (await this.#awaitDriver(runId, "restart the task"))
+        await this.#context.control.restart("Template with change_mode restart re-rendered");
+    });
   }
 
   signal(signal: string): Promise<void> {
     return this.#unlessSeen(signal, async (runId) => {
       this.#context.emit(events.signaling(signal, "Template re-rendered"));
-      const sent = await sendChangeSignal(this.#context, runId, signal);
+      const sent = await sendChangeSignal(this.#context, runId, signal, (event) => this.#waitsFor(event));
       if (!sent || sent.ok || sent.failure.code === "not_found") return;
       this.#context.emit(events.hookFailed(`Template failed to send signal ${signal}: ${sent.failure.message}`));
     });
@@ -77,7 +85,8 @@ export class TemplateChanges {
         this.#waiting.delete(key);
         return runId === undefined ? undefined : act(runId);
       })
-      .catch((thrown: unknown) => this.#context.emit(events.hookFailed(`template: ${failureOf(thrown).message}`)));
+      .catch((thrown: unknown) => this.#context.emit(events.hookFailed(`template: ${failureOf(thrown).message}`)))
+      .finally(() => (this.#obstacle = undefined));
     this.#waiting.set(key, this.#last);
     return this.#last;
   }
@@ -98,9 +107,14 @@ export class TemplateChanges {
   /** Waits while the driver is away, and returns whether the run is still alive. */
   async #awaitDriver(runId: string, what: string): Promise<boolean> {
     const { environment, driver, signal } = this.#context;
-    const waits = (reason: string): void => this.#context.emit(waitingEvent(what, reason));
+    const waits = (reason: string): void => this.#waitsFor(waitingEvent(what, reason));
     const confirm = async (): Promise<Result<void>> => (await driver.confirm?.(runId)) ?? ok(undefined);
     return (await outlastAbsence({ timers: environment.timers, signal, waits }, confirm))?.ok === true;
+  }
+
+  #waitsFor(event: EventDraft): void {
+    this.#obstacle = event.displayMessage;
+    this.#context.emit(event);
   }
 
   async #execute(runId: string, script: ChangeCommand): Promise<Result<void>> {

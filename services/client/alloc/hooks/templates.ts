@@ -160,6 +160,7 @@ class TemplateSession {
       restart: () => this.#changes.restart(),
       signal: (signal) => this.#changes.signal(signal),
       runScript: (script) => this.#changes.runScript(script),
+      obstacle: () => this.#changes.obstacle,
       delivered: (marks) => void this.#memory.save(marks),
       failed: (message) => this.#fail(events.killingFailed(message), false),
     };
