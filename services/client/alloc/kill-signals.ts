@@ -65,7 +65,7 @@ export class KillSignals {
     if (isWanted()) this.#signalledRun = undefined;
     if (code === "not_found") return;
     if (!isRepeated) host.logger.log("warn", `signal ${signal} could not be sent to task ${name}: ${message}`);
-    if ((signal !== "SIGKILL" && code !== "io") || !isWanted()) return;
+    if ((signal !== "SIGKILL" && code !== "io" && code !== "unavailable") || !isWanted()) return;
     host.timers.arm(retry, KILL_EVERY_MS, () => {
       if (isWanted()) void this.#attempt(run, signal, true);
     });

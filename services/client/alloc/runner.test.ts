@@ -154,6 +154,7 @@ test("a task with a schedule starts and stops at the scheduled times", async () 
 
 test.each([
   ["is repeated, and the task gets its whole timeout", "io", 2, { tries: 3, killedAtMs: 7_500 }],
+  ["is repeated if the driver was away", "unavailable", 2, { tries: 3, killedAtMs: 7_500 }],
   ["gives way to SIGKILL after the timeout", "io", Infinity, { tries: 6, killedAtMs: 5_500 }],
   ["is not repeated if it may have arrived", "timeout", 1, { tries: 1, killedAtMs: 5_500 }],
 ] as const)("a kill signal that fails %s", async (_, code, failures, expected) => {
