@@ -148,6 +148,15 @@ export function introductionFault(claims: Claims, node: Node, region: string, no
   return undefined;
 }
 
+/**
+ * Whether a new node claims the id of a removed one whose allocations belong to another pool. The servers have forgotten
+ * the secret of that id, and the node would get these jobs and their rights.
+ */
+export function inheritsForeignJobs({ allocations, nodes }: Store, { id, nodePool }: Node): boolean {
+  const slot = nodes.get(id) ? undefined : nodes.anySlotOf(id);
+  return allocations.ofNode(slot).some((each) => ![nodePool, "all"].includes(allocations.jobAt(each).nodePool));
+}
+
 type Holder = { readonly slot: number; readonly task: string } | { readonly node: Node };
 
 /** Finds the task or node that may call the API with a correctly signed token. */

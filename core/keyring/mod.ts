@@ -6,6 +6,7 @@ export {
   type Claims,
   familyId,
   holderOf,
+  inheritsForeignJobs,
   introductionClaims,
   introductionFault,
   mayUseAnyIdentity,

@@ -71,6 +71,12 @@ export class NodeTable {
     return words && this.slotOfWords(words);
   }
 
+  /** Also finds a node that was removed. Its allocations keep its slot until they are collected. */
+  anySlotOf(id: string): number | undefined {
+    const words = uuidWords(id);
+    return words && this.#ids.findWords(words);
+  }
+
   slotOfWords(words: UuidWords): number | undefined {
     const slot = this.#ids.findWords(words);
     return slot === undefined || this.#rows[slot] === undefined ? undefined : slot;

@@ -4,6 +4,7 @@ import {
   type ConsulIdentities,
   consulToken,
   isConsulIdentity,
+  inheritsForeignJobs,
   introductionClaims,
   introductionFault,
   nodeToken,
@@ -24,6 +25,9 @@ import type { RootKeys } from "./root-keys.ts";
  */
 const USE_MARGIN_MS = 600_000;
 const WARNING_INTERVAL_MS = 60_000;
+const ID_IN_USE = err("denied", "the id of this node belongs to a removed node with allocations in another pool", {
+  hint: "wait until `drover system gc` has removed these allocations, or give the agent an empty data directory",
+});
 const INTRODUCTION_HINT =
   "create a token with `drover node intro create`, and give it to the agent with -client-intro-token";
 
@@ -93,7 +97,8 @@ export class Identities {
     const { enforcement } = this.#options.introduction;
     if (enforcement === "none" || store().nodes.get(node.id)?.nodePool === node.nodePool) return ok(undefined);
     const fault = this.#introductionFault(node, token);
-    if (fault === undefined) return ok(undefined);
+    if (fault === undefined)
+      return enforcement === "strict" && inheritsForeignJobs(store(), node) ? ID_IN_USE : ok(undefined);
     this.#ports.metrics?.count("nomad.nomad.client.introduction_violation_num");
     const verdict = enforcement === "warn" ? "is admitted although" : "is refused because";
     const message = `node ${JSON.stringify(node.name)} ${verdict} ${fault}`;

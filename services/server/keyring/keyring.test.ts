@@ -228,6 +228,19 @@ test("a node gets only the identities of its own live tasks, with claims from th
   expect(problem(await region.sign("lasting"))).toContain("has ended");
 });
 
+test("the id of a purged node is of no use in another pool while its allocations exist", async () => {
+  const region = new Region();
+  await region.place();
+  const identities = region.identities();
+  region.server.leader.lead(false);
+  const payload = { nodeId: sampleNode(1).id, evaluations: null, evaluatedIndex: 0 };
+  orThrow(await region.server.propose({ name: "nodeDeregister", payload }));
+  const refusalIn = async (nodePool: string): Promise<string> =>
+    problem(identities.admit(sampleNode(1, { nodePool }), orThrow(await identities.introduce(nodePool, "", HOUR_MS))));
+  expect(await refusalIn("edge")).toContain("belongs to a removed node");
+  expect(await refusalIn("default")).toBe("");
+});
+
 test("only a valid introduction token admits a node to a pool", async () => {
   const region = new Region();
   await region.place();
