@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import {
+  DriverInfo,
   NetworkResource,
+  type Node,
   NodeNetworkAddress,
   NodeNetworkResource,
   NodeReservedResources,
@@ -56,4 +58,15 @@ test("the lists of reserved ports have a limit", () => {
     return admitNode(sampleNode(1, { reservedResources })).ok;
   };
   expect([10_000, 20_000].map(isAdmitted)).toEqual([true, false]);
+});
+
+const drivers = Object.fromEntries(Array.from({ length: 257 }, (_, at) => [`driver${at}`, empty(DriverInfo)]));
+
+test.each<[string, Partial<Node>]>([
+  ["Name", { name: "a\u001b[2J" }],
+  ["Drivers", { drivers }],
+  ["NodeResources", { nodeResources: empty(NodeResources, { memory: { memoryMb: 2 ** 52 } }) }],
+  ["NodeResources", { reservedResources: empty(NodeReservedResources, { memory: { memoryMb: -(2 ** 52) } }) }],
+])("a node whose %s would harm the readers of the list of nodes is refused", (field, known) => {
+  expect(admitNode(sampleNode(1, known))).toMatchObject({ failure: { field } });
 });

@@ -15,6 +15,9 @@ const ADDRESSES_MAX = 4096;
 const RESERVED_PORTS_LENGTH_MAX = 65_536;
 const CORES_MAX = 16_384;
 const CPU_MAX_MHZ = 2 ** 32;
+/** With this limit on memory, disk and reservations, their sums over all nodes stay exact. */
+const AMOUNT_MAX = 2 ** 38;
+const DRIVERS_MAX = 256;
 /** This is twice the size of a log entry, which limits the binary form of a node. */
 const JSON_LENGTH_MAX = 2 * 1024 * 1024;
 const names = [
@@ -31,6 +34,12 @@ export function admitNode(node: Node): Result<void> {
     return refuse("Name", `it must have 1 to ${NAME_LENGTH_MAX} characters`);
   for (const [field, name] of names)
     if (node[name].length > NAME_LENGTH_MAX) return refuse(field, `it must have at most ${NAME_LENGTH_MAX} characters`);
+  for (const [field, name] of [["Name", "name"], ...names] as const)
+    if (/\p{Cc}/u.test(node[name])) return refuse(field, "it must not contain control characters");
+  if (Object.keys(node.drivers ?? {}).length > DRIVERS_MAX)
+    return refuse("Drivers", `there must be at most ${DRIVERS_MAX}`);
+  if (amountsOf(node).some((amount) => Math.abs(amount) > AMOUNT_MAX))
+    return refuse("NodeResources", `its memory, disk and reservations must be at most ${AMOUNT_MAX}`);
   if (!nodeEligibilities.includes(node.schedulingEligibility))
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
   if ([...reservedPortLists(node).values()].reduce((sum, { length }) => sum + length, 0) > RESERVED_PORTS_LENGTH_MAX)
@@ -39,6 +48,13 @@ export function admitNode(node: Node): Result<void> {
       `the reserved_ports of all addresses must have at most ${RESERVED_PORTS_LENGTH_MAX} characters together; use ranges such as 8000-8999`,
     );
   return node.nodeResources ? admitResources(node.nodeResources) : ok(undefined);
+}
+
+function amountsOf({ nodeResources, reservedResources }: Node): number[] {
+  const sizes = [nodeResources, reservedResources].flatMap((each) =>
+    each ? [each.memory.memoryMb, each.disk.diskMb] : [],
+  );
+  return [...sizes, reservedResources?.cpu.cpuShares ?? 0];
 }
 
 /**
