@@ -55,11 +55,14 @@ type ValueReader = (value: unknown, place: Place) => Plain;
  */
 export type ConfigDecoder = (config: ConfigBody, isEarly?: boolean) => Result<Plain>;
 
-/** Reads a schema. It never throws, because servers call it with text from nodes. */
-export function configDecoder(owner: string, schema: string): Result<ConfigDecoder> {
+/**
+ * Reads a schema. It never throws, because servers call it with text from nodes. They only look for mistakes, and so pass
+ * a `literalOf` that does not evaluate the default values.
+ */
+export function configDecoder(owner: string, schema: string, literalOf = literalIn): Result<ConfigDecoder> {
   const root = attempt(() => {
     if (schema.length > SCHEMA_LENGTH_MAX) throw new Error(`it has more than ${SCHEMA_LENGTH_MAX} characters`);
-    return readerOf(JSON.parse(schema) as Spec, "", 0);
+    return readerOf(JSON.parse(schema) as Spec, "", 0, literalOf);
   });
   if (!root.ok) return err("corrupt", `the schema of ${owner} cannot be used: ${root.failure.message}`);
   return ok((config, isEarly = false) => attempt(() => readBody(root.value, config, { owner, path: [], isEarly })));
@@ -74,9 +77,9 @@ function attempt<T>(act: () => T): Result<T> {
 }
 
 /** `key` is the name of the spec in the object around it. An argument or block without a name of its own has that one. */
-function readerOf(spec: Spec | undefined, key: string, depth: number): Reader {
+function readerOf(spec: Spec | undefined, key: string, depth: number, literalOf: typeof literalIn): Reader {
   if (depth > DEPTH_MAX) throw new Error(`it is nested more than ${DEPTH_MAX} levels deep`);
-  const inner = (part: Spec | undefined, name = ""): Reader => readerOf(part, name, depth + 1);
+  const inner = (part: Spec | undefined, name = ""): Reader => readerOf(part, name, depth + 1, literalOf);
   const { object, array, default: fallback, literal } = spec ?? {};
   if (array) return combination((array.values ?? []).map((item) => inner(item)));
   if (fallback) {
@@ -85,7 +88,7 @@ function readerOf(spec: Spec | undefined, key: string, depth: number): Reader {
     return { names: [...primary.names, ...other.names], read };
   }
   if (literal) {
-    const value = literalIn(literal.value ?? "");
+    const value = literalOf(literal.value ?? "");
     return { names: [], read: () => value };
   }
   const member = memberReader(spec ?? {}, inner);

@@ -123,6 +123,9 @@ function shortened(messages: readonly string[]): string[] {
   return shown;
 }
 
+/** A suggestion takes milliseconds, and a job may have thousands of tasks. */
+const SUGGESTIONS_MAX = 8;
+
 /**
  * Returns a warning for every unsupported feature that the job uses. These are not errors, because nodes or releases
  * that support the feature may be added later.
@@ -130,8 +133,9 @@ function shortened(messages: readonly string[]): string[] {
 function unsupported(job: JobDraft, { drivers }: KnownNames): string[] {
   return missingFeatures(job, (name) => drivers().has(name))
     .filter(({ effect }) => effect === "fails")
-    .map((missing) => {
-      const suggestion = missing.driver === undefined ? "" : driverSuggestion(missing.driver, drivers());
+    .map((missing, at) => {
+      const suggestion =
+        missing.driver === undefined || at >= SUGGESTIONS_MAX ? "" : driverSuggestion(missing.driver, drivers());
       return `${missing.field}: ${explainMissing(missing)}${suggestion}`;
     });
 }

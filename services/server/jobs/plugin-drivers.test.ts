@@ -12,3 +12,16 @@ test("the schema of a node cannot put control characters or long texts into a wa
 test("a job that names the file of a plugin is told the name of its driver", () => {
   expect(driverSuggestion("nomad-driver-lxc", new Map([["lxc", new Set([""])]]))).toBe('; did you mean "lxc"?');
 });
+
+test("a misspelled driver is compared with a limited number of the drivers that nodes report", () => {
+  const names = [...Array.from({ length: 100 }, (_, at) => `other-${at}`), "firecracker"];
+  expect(driverSuggestion("firecraker", new Map(names.map((name) => [name, new Set([""])])))).toBe("");
+});
+
+test("the defaults in a schema are not evaluated, and large schemas are applied to only a few tasks", () => {
+  const literal = { value: "[for endless in".padEnd(60_000) };
+  const schema = JSON.stringify({ default: { primary: { attr: { name: "image" } }, default: { literal } } });
+  const tasks = Array.from({ length: 50 }, () => ({ driver: "lxc", config: { imgae: "a" } }));
+  const job = { taskGroups: [{ tasks }] } as unknown as JobDraft;
+  expect(pluginConfigWarnings(job, () => new Map([["lxc", new Set([schema])]]))).toHaveLength(8);
+});
