@@ -26,6 +26,7 @@ export class AllocProxies {
   readonly #runs = new Map<string, Run>();
   /** The tasks whose Envoy this agent has started, as opposed to those that it has taken over. */
   readonly #started = new Set<string>();
+  readonly #closePrevious = new Map<string, () => void>();
   readonly #listeners = new Set<() => void>();
   readonly #isRestored: boolean;
 
@@ -41,18 +42,33 @@ export class AllocProxies {
   }
 
   /**
-   * Starts tracking the control plane of a task. Disposing the result stops the tracking and closes the control plane.
+   * Starts tracking the control plane of a task, until the result is disposed. The control plane is then closed as soon as
+   * the next run has its own, or `over` has aborted. Closing it earlier would drop the data that the next run needs, and
+   * the servers may be unreachable.
    */
-  add(task: string, served: ServedProxy): Disposable {
+  add(task: string, served: ServedProxy, over: AbortSignal): Disposable {
     const run = { served, notes: 0 };
+    this.#closePrevious.get(task)?.();
     this.#runs.set(task, run);
     this.changed(task);
     return {
       [Symbol.dispose]: () => {
         if (this.#runs.get(task) === run) this.#runs.delete(task);
-        served[Symbol.dispose]();
+        if (over.aborted) served[Symbol.dispose]();
+        else this.#closeLater(task, served, over);
       },
     };
+  }
+
+  #closeLater(task: string, served: ServedProxy, over: AbortSignal): void {
+    const close = (): void => {
+      over.removeEventListener("abort", close);
+      this.#closePrevious.delete(task);
+      served[Symbol.dispose]();
+    };
+    this.#closePrevious.get(task)?.();
+    this.#closePrevious.set(task, close);
+    over.addEventListener("abort", close);
   }
 
   changed(task: string): void {

@@ -121,7 +121,7 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     followHosts();
     proxies.changed(task.name);
   };
-  const added = proxies.add(task.name, served.value);
+  const added = proxies.add(task.name, served.value, context.signal);
   const socket = openTaskSocket(context, ADS_SOCKET, (connection) => served.value.accept(connection));
   if (socket.ok) for (const resource of [added, socket.value]) control.keepOpen(resource);
   else added[Symbol.dispose]();
