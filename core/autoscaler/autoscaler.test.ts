@@ -81,13 +81,17 @@ function decide(
   assert(standing?.state === "active", "the region acts on the policy");
   const scaler = new Scaler(standing.plan);
   const limits = { min: 0, max: 50, quotaMax: Infinity, sinceScaledMs: Infinity, hold: undefined };
-  const situation = { ...limits, count: 10, running: 10, starting: 0, ...known };
+  const situation = { ...limits, count: 10, running: 10, starting: 0, disconnected: 0, ...known };
   const measurements = values.map((each) =>
     typeof each === "number" || Array.isArray(each) ? { values: [each].flat(), missing: 0 } : each,
   );
   scaler.decide(0, situation, measurements);
   return scaler.decide(60_000, situation, measurements).count;
 }
+
+test("a group with disconnected allocations grows, but does not shrink", () => {
+  expect([20, 100].map((value) => decide(target, [value], { running: 6, disconnected: 4 }))).toEqual([10, 12]);
+});
 
 test("each strategy computes its count", () => {
   expect([70, 50.4, 46, 20, 0].map((value) => decide(target, [value]))).toEqual([14, 10, 10, 5, 0]);

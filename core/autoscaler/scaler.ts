@@ -12,6 +12,8 @@ export interface Situation {
   readonly running: number;
   /** The number of allocations that have a node but do not run yet. */
   readonly starting: number;
+  /** The number of allocations on disconnected nodes that have not been replaced. They may still carry load. */
+  readonly disconnected: number;
   /** The time since anybody last scaled the group. It comes from the state, so a new leader knows it too. */
   readonly sinceScaledMs: number;
   /** The highest count that fits into the quota of the namespace. */
@@ -80,6 +82,7 @@ export class Scaler {
         this.#surplus = { ...surplus, peak: Math.max(surplus.peak, wish.count) };
       return { state: "waiting", count, reason: "some running allocations have not been measured" };
     }
+    if (situation.disconnected > 0) return { state: "waiting", count, reason: "some allocations are disconnected" };
     if (wish && wish.count < count) return this.#shrink(nowMs, wish, situation, surplus);
     if (fleet.isSettling)
       return { state: "waiting", count, reason: "the measurements do not describe the present allocations yet" };

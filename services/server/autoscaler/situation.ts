@@ -24,11 +24,13 @@ export function rivalIn(events: readonly ScalingEvent[], nowMs: number): string 
 export function situationOf(store: Store, job: Job, group: TaskGroup, nowMs: number): Situation {
   const counts = store.allocations.countsOf(job.namespace, job.id)?.groups.get(group.name);
   const scaled = eventsOf(store, job, group.name).find(({ count }) => count !== null);
+  const running = counts?.of("run", "running") ?? 0;
   return {
     count: group.count,
     min: group.scaling?.min ?? group.count,
     max: group.scaling?.max ?? group.count,
-    running: counts?.of("run", "running") ?? 0,
+    running,
+    disconnected: Math.max(0, Math.min(counts?.of("run", "unknown") ?? 0, group.count - running)),
     starting: counts?.of("run", "pending") ?? 0,
     sinceScaledMs: scaled && scaled.timeMs < nowMs + AHEAD_MAX_MS ? Math.max(0, nowMs - scaled.timeMs) : Infinity,
     quotaMax: (counts?.live ?? 0) + roomInQuota(store, job, group),

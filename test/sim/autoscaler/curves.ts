@@ -74,7 +74,17 @@ function runCurve(seed: number): Run {
     const [running, measurement] = [group.runningAt(time), measure(scenario, group, time, random)];
     const hold = hasDeployments && running < count ? "a deployment is active" : undefined;
     const sinceScaledMs = (time - scaledAt) * 1000;
-    const situation = { count, min, max, running, starting: count - running, sinceScaledMs, quotaMax: Infinity, hold };
+    const situation = {
+      count,
+      min,
+      max,
+      running,
+      starting: count - running,
+      disconnected: 0,
+      sinceScaledMs,
+      quotaMax: Infinity,
+      hold,
+    };
     const to = scaler.decide(time * 1000, situation, [measurement, measurement]).count;
     if (to === count) continue;
     const fault = [
