@@ -68,6 +68,7 @@ test("a task gets only those default capabilities that the node allows and the t
 test.each([
   ["redis", "redis:latest", "docker.io"],
   ["docker://team/app:7", "team/app:7", "docker.io"],
+  ["Mirror/a", "Mirror/a:latest", "Mirror"],
   ["localhost:5000/a/b", "localhost:5000/a/b:latest", "localhost:5000"],
   ["example.com/a:1@sha256:0f", "example.com/a@sha256:0f", "example.com"],
 ])("the image %s is %s from %s", (image, full, registry) => {

@@ -25,7 +25,8 @@ export function parseReference(image: string): Result<ImageReference> {
       "invalid",
       `image ${JSON.stringify(image.slice(0, LENGTH_MAX))} must have the form [REGISTRY/]NAME[:TAG][@DIGEST]`,
     );
-  const hasRegistry = /^(?:localhost|[^/.:]*[.:][^/]*)\//.test(repository);
+  // Newer daemons also take a first part with capitals for a host, which must not get the credentials for Docker Hub.
+  const hasRegistry = /^(?:localhost|[^/.:A-Z]*[.:A-Z][^/]*)\//.test(repository);
   return ok({
     full: digest === undefined ? `${repository}:${tag}` : `${repository}@${digest}`,
     repository,
