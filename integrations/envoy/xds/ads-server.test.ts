@@ -16,7 +16,6 @@ import { AdsServer } from "./ads-server.ts";
 import { bytesField, textField } from "./wire.ts";
 
 const DELTA = "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources";
-const logger: Logger = { log: () => undefined, child: () => logger };
 const asIs = (bytes: Buffer): Buffer => bytes;
 /** No test has enough connections to depend on the timers of the admission queue. */
 const timers: Timers = { after: () => ({ cancel: () => undefined }) };
@@ -25,7 +24,10 @@ const timers: Timers = { after: () => ({ cancel: () => undefined }) };
 async function world(padding = "") {
   const folder = mkdtempSync(join(tmpdir(), "ads-"));
   const socket = join(folder, "ads.sock");
-  const ads = new AdsServer({ logger, timers, onlyNode: "own", streamsMax: 2, changed: () => undefined });
+  const logged: string[] = [];
+  const logger: Logger = { log: (...line) => void logged.push(JSON.stringify(line)), child: () => logger };
+  const changed = vi.fn<() => void>();
+  const ads = new AdsServer({ logger, timers, onlyNode: "own", streamsMax: 2, changed });
   for (const node of ["own", "other"]) {
     const name = `cluster-of-${node}`;
     ads.set(node, orThrow(encodeSet([{ kind: "cluster", name, json: { name, altStatName: padding } }], new Encoder())));
@@ -47,7 +49,7 @@ async function world(padding = "") {
     return { stream, received, failed };
   };
   const raw = () => session.request({ ":method": "POST", ":path": DELTA }).on("error", asIs);
-  return { ads, call, raw, socket };
+  return { ads, call, raw, socket, logged, changed };
 }
 
 function requestOf(node: string, ...more: Uint8Array[]): Buffer {
@@ -177,4 +179,17 @@ test("closing the server ends its connections", async () => {
   ads.close();
   await failed;
   await vi.waitFor(() => expect(ads.isConnected("own")).toBe(false), 10_000);
+});
+
+test("refusals reach the log and the status only shortened, and only a few reach the log", async () => {
+  const { ads, call, logged } = await world();
+  const refusal = requestOf("own", textField(6, "1"), bytesField(7, textField(2, "x".repeat(20_000))));
+  const { stream, failed } = call(requestOf("own"));
+  for (let count = 0; count < 50; count++) stream.write(refusal);
+  const reason = await vi.waitUntil(() => ads.status("own").kinds?.cluster.refused.get("cluster-of-own"), 10_000);
+  stream.write(Buffer.from([10, 100]));
+  await failed;
+  expect(reason.reason.length).toBeLessThan(3_000);
+  expect(logged).toHaveLength(10);
+  expect(logged.join("").length).toBeLessThan(30_000);
 });

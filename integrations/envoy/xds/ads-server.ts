@@ -1,7 +1,7 @@
 import { chmodSync, rmSync } from "node:fs";
 import { createServer, type Server as NetServer } from "node:net";
 import type { Duplex } from "node:stream";
-import { err, failureOf, type Logger, ok, type Result, type Timers } from "#core/base";
+import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import { type GrpcCall, GrpcServer, grpcStatus } from "../grpc/server.ts";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
 import { AdmissionQueue } from "./admission-queue.ts";
@@ -18,6 +18,9 @@ import { textField } from "./wire.ts";
 const STREAMS_MAX = 10_000;
 /** Connections beyond this number are closed without an answer. */
 const CONNECTIONS_MAX = 2 * STREAMS_MAX;
+/** The client decides how often it refuses something, so it could otherwise fill the disk through the log. */
+const LOG_LINES_MAX = 10;
+const LOG_PERIOD_MS = 60_000;
 const ADS = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
 
 export interface AdsServerOptions {
@@ -65,6 +68,7 @@ export class AdsServer {
   readonly #sessions = new Map<string, Set<Session>>();
   #listener: NetServer | undefined;
   #streams = 0;
+  #logPeriod: { lines: number; readonly timer: TimerHandle } | undefined;
 
   constructor(options: AdsServerOptions) {
     this.#options = options;
@@ -120,6 +124,7 @@ export class AdsServer {
   close(): void {
     this.#listener?.close();
     this.#server.close();
+    this.#logPeriod?.timer.cancel();
   }
 
   #called(path: string, call: GrpcCall): void {
@@ -143,7 +148,7 @@ export class AdsServer {
         if (nodeId === undefined) return;
         const kind = kindOfType.get(request.typeUrl);
         if (kind === undefined) continue;
-        if (request.refusal !== undefined) this.#refused(nodeId, kind, request.refusal);
+        if (request.refusal !== undefined) this.#log(`Envoy refused a ${kind}`, nodeId, request.refusal);
         session.answer(kind, request);
       }
       if (!isConfigured && session.status("listener").isCurrent) {
@@ -184,8 +189,10 @@ export class AdsServer {
     this.#options.changed(nodeId);
   }
 
-  #refused(nodeId: string, kind: ResourceKind, reason: string): void {
-    this.#options.logger.log("error", `Envoy refused a ${kind}`, { node: nodeId, reason });
+  #log(message: string, node: string, reason: string): void {
+    const { logger, timers } = this.#options;
+    this.#logPeriod ??= { lines: 0, timer: timers.after(LOG_PERIOD_MS, () => (this.#logPeriod = undefined)) };
+    if (++this.#logPeriod.lines <= LOG_LINES_MAX) logger.log("error", message, { node, reason });
   }
 }
 

@@ -1,5 +1,8 @@
 import { FieldReader } from "./wire.ts";
 
+/** The reason for a refusal is logged, and is kept for each refused resource. */
+const REFUSAL_BYTES_MAX = 2_000;
+
 /**
  * The parts that delta and state-of-the-world requests have in common. Requests are read with `FieldReader` instead of
  * the protobuf library for speed: the first request of each Envoy describes over 500 extensions, only the node's ID
@@ -55,7 +58,7 @@ export function readDelta(bytes: Uint8Array): DeltaAsked {
     else if (field.number === 4) unsubscribe.push(field.text);
     else if (field.number === 5) known.push([field.innerText(1), field.innerText(2)]);
     else if (field.number === 6) asked.nonce = field.text;
-    else if (field.number === 7) asked.refusal = field.innerText(2);
+    else if (field.number === 7) asked.refusal = field.innerText(2, REFUSAL_BYTES_MAX);
   }
   if (subscribe.length > 0) asked.subscribe = subscribe;
   if (unsubscribe.length > 0) asked.unsubscribe = unsubscribe;
@@ -83,7 +86,7 @@ export function readWhole(bytes: Uint8Array): WholeAsked {
     else if (field.number === 3) names.push(field.text);
     else if (field.number === 4) asked.typeUrl = field.text;
     else if (field.number === 5) asked.nonce = field.text;
-    else if (field.number === 6) asked.refusal = field.innerText(2);
+    else if (field.number === 6) asked.refusal = field.innerText(2, REFUSAL_BYTES_MAX);
   }
   return asked;
 }

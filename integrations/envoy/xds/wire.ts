@@ -85,9 +85,12 @@ export class FieldReader {
    * is absent. Reading stops at the first match, because Envoy's `Node` message lists over 500 extensions after the ID
    * that the caller wants.
    */
-  innerText(wanted: number): string {
+  innerText(wanted: number, bytesMax = Infinity): string {
     const inner = new FieldReader(this.#bytes, this.#from, this.#to);
-    while (inner.next()) if (inner.number === wanted) return inner.text;
+    // The bytes are cut and not the text, because a slice of a string keeps the whole string in memory.
+    while (inner.next())
+      if (inner.number === wanted)
+        return this.#bytes.toString("utf8", inner.#from, Math.min(inner.#to, inner.#from + bytesMax));
     return "";
   }
 
