@@ -17,6 +17,13 @@ const ACCEPTED = headerBlock(responseHeaders);
 export const grpcStatus = { invalidArgument: 3, permissionDenied: 7, resourceExhausted: 8, unimplemented: 12 } as const;
 type GrpcStatus = (typeof grpcStatus)[keyof typeof grpcStatus];
 
+interface CallListener {
+  /** Gets the messages that arrive together at once. */
+  readonly received: (messages: readonly Buffer[]) => void;
+  readonly closed: () => void;
+  readonly messageBytesMax: () => number;
+}
+
 export class GrpcServer {
   readonly #called: (path: string, call: GrpcCall) => void;
   readonly #sockets = new Set<Duplex>();
@@ -57,12 +64,11 @@ export class GrpcCall {
     this.#id = id;
   }
 
-  /** `received` gets the messages that arrive together at once. */
-  accept(received: (messages: readonly Buffer[]) => void, closed: () => void): void {
+  accept({ received, closed, messageBytesMax }: CallListener): void {
     this.#isAccepted = true;
     this.#connection.accept(this.#id, ACCEPTED, {
       received: (piece) => {
-        const messages = this.#messagesEndingIn(piece);
+        const messages = this.#messagesEndingIn(piece, Math.min(messageBytesMax(), MESSAGE_BYTES_MAX));
         if (messages.length > 0) received(messages);
       },
       closed: () => {
@@ -88,7 +94,7 @@ export class GrpcCall {
     this.#connection.end(this.#id, headerBlock(this.#isAccepted ? status : { ...responseHeaders, ...status }));
   }
 
-  #messagesEndingIn(piece: Buffer): Buffer[] {
+  #messagesEndingIn(piece: Buffer, bytesMax: number): Buffer[] {
     const messages: Buffer[] = [];
     for (let at = 0; at < piece.length || this.#messageBytes === 0; ) {
       const wanted = this.#messageBytes ?? HEAD_BYTES;
@@ -96,7 +102,7 @@ export class GrpcCall {
       const whole = this.#joined(piece.subarray(at, end), wanted);
       at = end;
       if (!whole) break;
-      if (this.#messageBytes === undefined) this.#readHead(whole);
+      if (this.#messageBytes === undefined) this.#readHead(whole, bytesMax);
       else {
         messages.push(whole);
         this.#messageBytes = undefined;
@@ -121,14 +127,11 @@ export class GrpcCall {
     return whole;
   }
 
-  #readHead(head: Buffer): void {
+  #readHead(head: Buffer, bytesMax: number): void {
     const bytes = head.readUInt32BE(1);
     if (head[0] !== 0) this.fail(grpcStatus.unimplemented, "compressed messages are not supported");
-    else if (bytes > MESSAGE_BYTES_MAX)
-      this.fail(
-        grpcStatus.resourceExhausted,
-        `a message has ${bytes} bytes, and at most ${MESSAGE_BYTES_MAX} are allowed`,
-      );
+    else if (bytes > bytesMax)
+      this.fail(grpcStatus.resourceExhausted, `a message has ${bytes} bytes, and at most ${bytesMax} are allowed`);
     else this.#messageBytes = bytes;
   }
 }

@@ -41,11 +41,11 @@ async function world(padding = "") {
     ads.close();
     rmSync(folder, { recursive: true });
   });
-  const call = (first: Buffer, path = DELTA) => {
+  const call = (first: Uint8Array, path = DELTA) => {
     const stream = client.makeBidiStreamRequest(path, asIs, asIs);
     const received: string[] = [];
     const failed = new Promise<ServiceError>((resolve) => stream.on("error", resolve));
-    stream.on("data", (bytes: Buffer) => received.push(bytes.toString())).write(first);
+    stream.on("data", (bytes: Buffer) => received.push(bytes.toString())).write(Buffer.from(first));
     return { stream, received, failed };
   };
   const raw = () => session.request({ ":method": "POST", ":path": DELTA }).on("error", asIs);
@@ -192,4 +192,45 @@ test("refusals reach the log and the status only shortened, and only a few reach
   expect(reason.reason.length).toBeLessThan(3_000);
   expect(logged).toHaveLength(10);
   expect(logged.join("").length).toBeLessThan(30_000);
+});
+
+const namesFrom = (first: number, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `n${first + at}`);
+const fieldsOf = (number: number, names: readonly string[]): Buffer =>
+  Buffer.concat(names.map((name) => textField(number, name)));
+const knownField = (name: string, version: string): Uint8Array =>
+  bytesField(5, Buffer.concat([textField(1, name), textField(2, version)]));
+const inParts = (number: number): Buffer[] =>
+  [0, 1, 2, 3].map((part) => fieldsOf(number, namesFrom(part * 10_000, 10_000)));
+
+test.each([
+  ["subscribes to too many names at once", DELTA, [fieldsOf(3, namesFrom(0, 40_000))]],
+  ["subscribes to too many names little by little", DELTA, inParts(3)],
+  ["cancels too many names while a response is unanswered", DELTA, inParts(4)],
+  ["asks for a very long name", DELTA, [textField(3, "x".repeat(20_000))]],
+  ["claims a very long version", DELTA, [knownField("a", "x".repeat(20_000))]],
+  ["sends a message far larger than its configuration", DELTA, [textField(99, "x".repeat(5_000_000))]],
+  ["lists too many names", DELTA.replace("Delta", "Stream"), [fieldsOf(3, namesFrom(0, 40_000))]],
+])("a client that %s loses its stream", async (_, path, parts) => {
+  const { call } = await world();
+  const node = bytesField(path === DELTA ? 1 : 2, textField(1, "own"));
+  const { stream, failed } = call(path === DELTA ? requestOf("own") : node, path);
+  for (const part of parts) stream.write(path === DELTA ? requestOf("own", part) : Buffer.from(part));
+  // Without the limits, this malformed message would end the stream with another status.
+  stream.write(Buffer.from([10, 100]));
+  expect((await failed).code).toBe(status.RESOURCE_EXHAUSTED);
+});
+
+test("a client may name as many resources as it is served, and may replace names without end", async () => {
+  const { ads, call } = await world();
+  const names = namesFrom(0, 40_000);
+  const cluster = new Map(
+    names.map((name) => [name, { kind: "cluster", name, version: "1", bytes: new Uint8Array() } as const]),
+  );
+  ads.set("own", { ...orThrow(encodeSet([], new Encoder())), cluster });
+  const known = Buffer.concat(names.map((name) => knownField(name, "1")));
+  const { stream, failed } = call(requestOf("own", fieldsOf(3, names), known));
+  for (const first of [40_000, 80_000, 120_000]) stream.write(requestOf("own", fieldsOf(4, namesFrom(first, 40_000))));
+  stream.write(Buffer.from([10, 100]));
+  expect((await failed).code).toBe(status.INVALID_ARGUMENT);
 });

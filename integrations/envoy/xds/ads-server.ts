@@ -5,6 +5,7 @@ import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Ti
 import { type GrpcCall, GrpcServer, grpcStatus } from "../grpc/server.ts";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
 import { AdmissionQueue } from "./admission-queue.ts";
+import { allowanceFor, baseAllowance } from "./allowance.ts";
 import { deltaBytes, prepare } from "./prepared.ts";
 import { type DeltaAsked, type DiscoveryAsked, readDelta, readWhole, type WholeAsked } from "./requests.ts";
 import { DeltaStream, type KindStatus, type ResourceSet, type StreamResponse } from "./stream.ts";
@@ -44,7 +45,9 @@ const kindOfType = new Map(kinds.map((kind) => [typeUrls[kind] as string, kind])
 
 /** One stream of either protocol. */
 interface Session<Asked extends DiscoveryAsked = DiscoveryAsked> {
-  readonly read: (bytes: Buffer) => Asked;
+  readonly read: (bytes: Buffer, bytesMax: number) => Asked;
+  /** Measures the names that the stream remembers, which takes time in proportion to their number. */
+  readonly namedBytes: () => number;
   answer(kind: ResourceKind, request: Asked): void;
   readonly update: (resources: ResourceSet) => void;
   readonly status: (kind: ResourceKind) => KindStatus;
@@ -68,6 +71,7 @@ export class AdsServer {
   readonly #sessions = new Map<string, Set<Session>>();
   #listener: NetServer | undefined;
   #streams = 0;
+  #allowance = baseAllowance;
   #logPeriod: { lines: number; readonly timer: TimerHandle } | undefined;
 
   constructor(options: AdsServerOptions) {
@@ -100,6 +104,7 @@ export class AdsServer {
   /** Replaces the resources of a node, and sends the changes to its Envoy. */
   set(nodeId: string, resources: ResourceSet): void {
     this.#resources.set(nodeId, resources);
+    this.#allowance = allowanceFor(resources, this.#allowance);
     for (const session of this.#sessions.get(nodeId) ?? []) session.update(resources);
   }
 
@@ -140,9 +145,11 @@ export class AdsServer {
   #serve(call: GrpcCall, session: Session, leave: () => void): void {
     let nodeId: string | undefined;
     let isConfigured = false;
+    // This estimate is never too low, so the names need to be measured only when it exceeds the allowance.
+    let namedBytes = 0;
     const received = (messages: readonly Buffer[]): void => {
       for (const bytes of messages) {
-        const request = parsed(call, () => session.read(bytes));
+        const request = parsed(call, () => session.read(bytes, this.#allowance.requestBytes));
         if (!request) return;
         nodeId ??= this.#join(call, request.nodeId, session);
         if (nodeId === undefined) return;
@@ -150,6 +157,10 @@ export class AdsServer {
         if (kind === undefined) continue;
         if (request.refusal !== undefined) this.#log(`Envoy refused a ${kind}`, nodeId, request.refusal);
         session.answer(kind, request);
+        namedBytes += request.namedBytes;
+        if (namedBytes > this.#allowance.streamBytes) namedBytes = session.namedBytes();
+        if (namedBytes > this.#allowance.streamBytes)
+          return call.fail(grpcStatus.resourceExhausted, "the stream names far more resources than this proxy has");
       }
       if (!isConfigured && session.status("listener").isCurrent) {
         isConfigured = true;
@@ -158,11 +169,12 @@ export class AdsServer {
       if (nodeId !== undefined) this.#options.changed(nodeId);
     };
     this.#streams++;
-    call.accept(received, () => {
+    const closed = (): void => {
       this.#streams--;
       leave();
       if (nodeId !== undefined) this.#part(nodeId, session);
-    });
+    };
+    call.accept({ received, closed, messageBytesMax: () => this.#allowance.requestBytes });
   }
 
   /**
@@ -208,6 +220,7 @@ function deltaSession(call: GrpcCall): Session<DeltaAsked> {
   };
   return {
     read: readDelta,
+    namedBytes: () => delta.namedBytes(),
     answer: (kind, { subscribe, unsubscribe, known, nonce, refusal }) =>
       send(delta.request({ kind, subscribe, unsubscribe, known, nonce, refusal })),
     update: (resources) => send(delta.update(resources)),
@@ -223,6 +236,7 @@ function wholeSession(call: GrpcCall): Session<WholeAsked> {
   };
   return {
     read: readWhole,
+    namedBytes: () => whole.namedBytes(),
     answer: (kind, { names, version, nonce, refusal }) => send(whole.request({ kind, names, version, nonce, refusal })),
     update: (resources) => send(whole.update(resources)),
     status: (kind) => whole.status(kind),
@@ -235,7 +249,8 @@ function parsed<T>(call: GrpcCall, read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    call.fail(grpcStatus.invalidArgument, failureOf(error).message);
+    const { code, message } = failureOf(error);
+    call.fail(code === "too_large" ? grpcStatus.resourceExhausted : grpcStatus.invalidArgument, message);
     return undefined;
   }
 }

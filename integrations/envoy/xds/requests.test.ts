@@ -26,6 +26,7 @@ test("a delta request is read like the protobuf library reads it", () => {
     known: { a: "1", b: "" },
     nonce: "7",
     refusal: "no",
+    namedBytes: 5 * 129,
   });
   expect(readDelta(new Uint8Array())).toMatchObject({ nodeId: undefined, refusal: undefined, nonce: "" });
 });
@@ -42,6 +43,7 @@ test("a state-of-the-world request is read like the protobuf library reads it", 
     version: "v",
     nonce: "7",
     refusal: undefined,
+    namedBytes: 129,
   });
 });
 

@@ -1,7 +1,11 @@
+import { baseAllowance, bytesOfName, demandWithin } from "./allowance.ts";
 import { FieldReader } from "./wire.ts";
 
 /** The reason for a refusal is logged, and is kept for each refused resource. */
 const REFUSAL_BYTES_MAX = 2_000;
+/** V8 does not hash the content of strings beyond 16,383 characters, so a set of such names takes quadratic time. */
+const NAME_LENGTH_MAX = 8_192;
+const VERSION_LENGTH_MAX = 128;
 
 /**
  * The parts that delta and state-of-the-world requests have in common. Requests are read with `FieldReader` instead of
@@ -14,6 +18,8 @@ export interface DiscoveryAsked {
   readonly typeUrl: string;
   readonly nonce: string;
   readonly refusal: string | undefined;
+  /** The size of all names in the request, in the unit of `bytesOfName`. */
+  readonly namedBytes: number;
 }
 
 export interface DeltaAsked extends DiscoveryAsked {
@@ -37,13 +43,14 @@ const noneKnown: Readonly<Record<string, string>> = {};
  * Reads a `DeltaDiscoveryRequest`. Its fields are node (1), type_url (2), resource_names_subscribe (3),
  * resource_names_unsubscribe (4), initial_resource_versions (5), response_nonce (6) and error_detail (7).
  */
-export function readDelta(bytes: Uint8Array): DeltaAsked {
+export function readDelta(bytes: Uint8Array, bytesMax = baseAllowance.requestBytes): DeltaAsked {
   // The members are listed one by one, because adding members to a spread object takes longer than reading the request.
   const asked: Writable<DeltaAsked> = {
     nodeId: undefined,
     typeUrl: "",
     nonce: "",
     refusal: undefined,
+    namedBytes: 0,
     subscribe: none,
     unsubscribe: none,
     known: noneKnown,
@@ -54,9 +61,10 @@ export function readDelta(bytes: Uint8Array): DeltaAsked {
   for (const field = new FieldReader(bytes); field.next(); ) {
     if (field.number === 1) asked.nodeId = field.innerText(1);
     else if (field.number === 2) asked.typeUrl = field.text;
-    else if (field.number === 3) subscribe.push(field.text);
-    else if (field.number === 4) unsubscribe.push(field.text);
-    else if (field.number === 5) known.push([field.innerText(1), field.innerText(2)]);
+    else if (field.number === 3) subscribe.push(counted(field.text, asked, bytesMax));
+    else if (field.number === 4) unsubscribe.push(counted(field.text, asked, bytesMax));
+    else if (field.number === 5)
+      known.push([counted(field.innerText(1), asked, bytesMax), checkedVersion(field.innerText(2))]);
     else if (field.number === 6) asked.nonce = field.text;
     else if (field.number === 7) asked.refusal = field.innerText(2, REFUSAL_BYTES_MAX);
   }
@@ -70,23 +78,37 @@ export function readDelta(bytes: Uint8Array): DeltaAsked {
  * Reads a `DiscoveryRequest`. Its fields are version_info (1), node (2), resource_names (3), type_url (4),
  * response_nonce (5) and error_detail (6).
  */
-export function readWhole(bytes: Uint8Array): WholeAsked {
+export function readWhole(bytes: Uint8Array, bytesMax = baseAllowance.requestBytes): WholeAsked {
   const names: string[] = [];
   const asked: Writable<WholeAsked> = {
     nodeId: undefined,
     typeUrl: "",
     nonce: "",
     refusal: undefined,
+    namedBytes: 0,
     names,
     version: "",
   };
   for (const field = new FieldReader(bytes); field.next(); ) {
-    if (field.number === 1) asked.version = field.text;
+    if (field.number === 1) asked.version = checkedVersion(field.text);
     else if (field.number === 2) asked.nodeId = field.innerText(1);
-    else if (field.number === 3) names.push(field.text);
+    else if (field.number === 3) names.push(counted(field.text, asked, bytesMax));
     else if (field.number === 4) asked.typeUrl = field.text;
     else if (field.number === 5) asked.nonce = field.text;
     else if (field.number === 6) asked.refusal = field.innerText(2, REFUSAL_BYTES_MAX);
   }
   return asked;
+}
+
+/** Names are counted while they are read, so that a request with millions of them is given up early. */
+function counted(name: string, asked: Writable<DiscoveryAsked>, bytesMax: number): string {
+  demandWithin(name.length, NAME_LENGTH_MAX, "the name of a resource is too long");
+  asked.namedBytes += bytesOfName(name);
+  demandWithin(asked.namedBytes, bytesMax, "a request names far more resources than this proxy has");
+  return name;
+}
+
+function checkedVersion(version: string): string {
+  demandWithin(version.length, VERSION_LENGTH_MAX, "the version of a resource is too long");
+  return version;
 }

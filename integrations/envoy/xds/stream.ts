@@ -88,6 +88,10 @@ export class DeltaStream {
     return this.#of(kind).has.get(name);
   }
 
+  namedBytes(): number {
+    return this.#inOrder.reduce((sum, subscription) => sum + subscription.namedBytes(), 0);
+  }
+
   #of(kind: ResourceKind): Subscription {
     return this.#subscriptions[kind];
   }

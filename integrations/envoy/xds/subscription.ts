@@ -1,5 +1,6 @@
 import type { EncodedResource } from "../encode.ts";
 import type { ResourceKind } from "../resources/common.ts";
+import { bytesOfNames } from "./allowance.ts";
 import { changedNames } from "./changed-names.ts";
 
 /** A response that Envoy has not answered yet. */
@@ -54,6 +55,11 @@ export class Subscription {
   /** Whether a response may be due. */
   get mayHaveNews(): boolean {
     return this.isOpen && !this.inFlight && (this.#touched !== undefined || this.alone.length > 0);
+  }
+
+  /** Measures all names that are remembered, whether or not such resources exist. */
+  namedBytes(): number {
+    return bytesOfNames(new Set([...this.names, ...this.has.keys(), ...this.owedRemovals, ...(this.#touched ?? none)]));
   }
 
   wants(name: string): boolean {

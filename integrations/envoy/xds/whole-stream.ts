@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { EncodedResource } from "../encode.ts";
 import type { ResourceKind } from "../resources/common.ts";
+import { bytesOfNames } from "./allowance.ts";
 import type { KindStatus, ResourceSet } from "./stream.ts";
 
 /** A request of the state-of-the-world protocol, which always contains the complete list of names. */
@@ -78,6 +79,10 @@ export class WholeStream {
     const refused = new Map(version === "" ? [] : [["*", { version, reason }]]);
     const isCurrent = isOpen && inFlight === undefined && version === "";
     return { acknowledged, isHeld: acceptedVersion !== "", isCurrent, refused };
+  }
+
+  namedBytes(): number {
+    return kinds.reduce((sum, kind) => sum + bytesOfNames(this.#of(kind).names), 0);
   }
 
   #of(kind: ResourceKind): TypeState {
