@@ -4,13 +4,18 @@
  */
 import type { Duplex } from "node:stream";
 import { PathReader } from "./header-blocks.ts";
+import type { Pace } from "./pace.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const FRAME_HEAD_BYTES = 9;
 const FRAME_BYTES_MAX = 16_384;
 const HEADER_BYTES_MAX = 16_384;
-/** A client that lets more buffers than this wait on a stream asks without reading, and is disconnected. */
-const WAITING_BUFFERS_MAX = 64;
+const STEP_FRAMES_MAX = 128;
+/**
+ * A client that lets more buffers than this wait on a stream asks without reading, and is disconnected. Each of the
+ * five types of resources has at most one unanswered response, which consists of two buffers.
+ */
+const WAITING_BUFFERS_MAX = 16;
 /** Output up to this size is copied into one buffer, which costs less than handing its parts to the socket. */
 const JOINED_BYTES_MAX = 4096;
 const FIRST_WINDOW = 65_535;
@@ -40,8 +45,13 @@ interface Stream extends Flow {
   readonly waiting: Buffer[];
 }
 
-/** Is called for each request. It must call `accept` or `end`, and it must limit the number of accepted streams. */
-type StreamAcceptor = (connection: Connection, id: number, path: string) => void;
+interface ConnectionPorts {
+  /** Is called for each request. It must call `accept` or `end`, and it must limit the number of accepted streams. */
+  readonly requested: (connection: Connection, id: number, path: string) => void;
+  /** Is told of an unexpected exception, which ends the connection. */
+  readonly failed: (thrown: unknown) => void;
+  readonly pace: Pace;
+}
 
 class ProtocolError extends Error {}
 
@@ -49,7 +59,7 @@ export class Connection {
   /** The connections that write after the current task. */
   static readonly #due: Connection[] = [];
   readonly #socket: Duplex;
-  readonly #requested: StreamAcceptor;
+  readonly #ports: ConnectionPorts;
   readonly #streams = new Map<number, Stream>();
   readonly #flow: Flow = { id: 0, window: FIRST_WINDOW, owed: 0 };
   readonly #paths = new PathReader();
@@ -59,22 +69,25 @@ export class Connection {
   #lastId = 0;
   #hasPreface = false;
   #isReading = false;
-  /** The beginning of a frame whose end has not arrived. */
+  /** Whether a step is waiting or running. */
+  #isBusy = false;
+  /** The input that has not been read yet, and whether it may hold more than the beginning of a frame. */
   #rest = NO_BYTES;
+  #hasFrames = false;
+  readonly #backlog: (() => void)[] = [];
   /** A header block that the next frame must continue. */
   #headers: { readonly id: number; readonly block: Buffer } | undefined;
   /** The content of the latest data frames, which all belong to one stream. */
   #run: { readonly id: number; readonly bytes: Buffer; readonly from: number; to: number } | undefined;
 
-  constructor(socket: Duplex, requested: StreamAcceptor) {
+  constructor(socket: Duplex, ports: ConnectionPorts) {
     this.#socket = socket;
-    this.#requested = requested;
+    this.#ports = ports;
   }
 
   start(): void {
     this.#socket
       .on("data", (bytes: Buffer) => this.#received(bytes))
-      .on("drain", () => this.#socket.resume())
       .on("close", () => {
         for (const id of this.#streams.keys()) this.#forget(id);
       })
@@ -84,6 +97,11 @@ export class Connection {
   accept(id: number, headers: Buffer, listener: StreamListener): void {
     this.#streams.set(id, { id, window: this.#initialWindow, owed: 0, listener, waiting: [] });
     this.#write(frame.headers, flag.endHeaders, id, headers);
+  }
+
+  /** Gives work that the input has caused a step of its own. Only a listener for `received` may call this. */
+  defer(work: () => void): void {
+    this.#backlog.push(work);
   }
 
   /** Sends bytes without copying them, so that many streams can share them. */
@@ -109,34 +127,63 @@ export class Connection {
   }
 
   #received(piece: Buffer): void {
+    this.#rest = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    this.#hasFrames = true;
+    if (!this.#isBusy) this.#proceed();
+    if (this.#isBusy) this.#socket.pause();
+  }
+
+  #proceed(): void {
+    this.#isBusy = this.#hasWork;
+    if (this.#isBusy) this.#ports.pace.run(() => this.#step());
+    else this.#socket.resume();
+  }
+
+  get #hasWork(): boolean {
+    return this.#hasFrames || this.#backlog.length > 0;
+  }
+
+  /** Handles a small part of the input. The socket is not read again until all of the input has been handled. */
+  #step(): void {
     const socket = this.#socket;
+    if (socket.destroyed) return;
     this.#isReading = true;
     try {
-      this.#readFrames(this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]));
+      if (this.#backlog.length === 0) this.#readFrames(this.#rest);
+      this.#backlog.shift()?.();
     } catch (thrown) {
-      if (!(thrown instanceof ProtocolError)) throw thrown;
-      const reason = Buffer.concat([numbers(this.#lastId, errorCode.protocol), Buffer.from(thrown.message)]);
-      this.#write(frame.goAway, 0, 0, reason);
-      this.#flush();
-      return void socket.destroy();
+      return this.#abort(thrown);
     }
     this.#sendWaiting();
     this.#isReading = false;
     this.#flush();
-    // Without this pause, a client that asks but never reads could fill the memory with answers.
-    if (socket.writableLength > 0 && socket.writableNeedDrain) socket.pause();
+    // Without this wait, a client that asks but never reads could fill the memory with answers.
+    if (socket.writableLength > 0 && socket.writableNeedDrain) socket.once("drain", () => this.#proceed());
+    else if (this.#hasWork) setImmediate(() => this.#proceed());
+    else this.#proceed();
+  }
+
+  #abort(thrown: unknown): void {
+    if (thrown instanceof ProtocolError) {
+      const reason = Buffer.concat([numbers(this.#lastId, errorCode.protocol), Buffer.from(thrown.message)]);
+      this.#write(frame.goAway, 0, 0, reason);
+      this.#flush();
+    } else this.#ports.failed(thrown);
+    this.#socket.destroy();
   }
 
   #readFrames(bytes: Buffer): void {
     let at = this.#readPreface(bytes);
+    let frames = 0;
     while (this.#hasPreface && at + FRAME_HEAD_BYTES <= bytes.length && !this.#socket.destroyed) {
       const length = bytes.readUIntBE(at, 3);
       demand(length <= FRAME_BYTES_MAX, "a frame is too large");
-      if (at + FRAME_HEAD_BYTES + length > bytes.length) break;
+      if (at + FRAME_HEAD_BYTES + length > bytes.length || ++frames > STEP_FRAMES_MAX) break;
       this.#readFrame(bytes, at, at + FRAME_HEAD_BYTES + length);
       at += FRAME_HEAD_BYTES + length;
     }
     this.#deliver();
+    this.#hasFrames = frames > STEP_FRAMES_MAX;
     this.#rest = at === bytes.length ? NO_BYTES : Buffer.from(bytes.subarray(at));
   }
 
@@ -206,7 +253,7 @@ export class Connection {
     // Further headers on a known stream are trailers, which mean nothing in a gRPC request.
     if (id <= this.#lastId) return;
     this.#lastId = id;
-    this.#requested(this, id, path);
+    this.#ports.requested(this, id, path);
   }
 
   #pathIn(block: Buffer): string {

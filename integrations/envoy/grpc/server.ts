@@ -3,12 +3,16 @@
  * (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md).
  */
 import type { Duplex } from "node:stream";
+import { slicesOf } from "#core/base";
 import { Connection } from "./connection.ts";
 import { headerBlock } from "./header-blocks.ts";
+import type { Pace } from "./pace.ts";
 
 /** The size of the head that gRPC sends before each message. It holds a compression flag and the length. */
 const HEAD_BYTES = 5;
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
+/** One packet can hold thousands of messages, each of which may cause work on the whole configuration. */
+const STEP_MESSAGES_MAX = 4;
 const STATUS_LENGTH_MAX = 1000;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const responseHeaders = { ":status": "200", "content-type": "application/grpc" };
@@ -18,27 +22,37 @@ export const grpcStatus = { invalidArgument: 3, permissionDenied: 7, resourceExh
 type GrpcStatus = (typeof grpcStatus)[keyof typeof grpcStatus];
 
 interface CallListener {
-  /** Gets the messages that arrive together at once. */
+  /** Gets a few of the messages that arrive together at once. */
   readonly received: (messages: readonly Buffer[]) => void;
   readonly closed: () => void;
   readonly messageBytesMax: () => number;
 }
 
+interface GrpcPorts {
+  /** Must accept each call or let it fail. */
+  readonly called: (path: string, call: GrpcCall) => void;
+  /** Is told of an unexpected exception, which ends only the connection whose input has caused it. */
+  readonly failed: (thrown: unknown) => void;
+  readonly pace: Pace;
+}
+
 export class GrpcServer {
-  readonly #called: (path: string, call: GrpcCall) => void;
+  readonly #ports: GrpcPorts;
   readonly #sockets = new Set<Duplex>();
   #isClosed = false;
 
-  /** `called` must accept each call or let it fail. */
-  constructor(called: (path: string, call: GrpcCall) => void) {
-    this.#called = called;
+  constructor(ports: GrpcPorts) {
+    this.#ports = ports;
   }
 
   /** Serves a paused connection, whose errors the caller handles. */
   serve(socket: Duplex): void {
     if (this.#isClosed) return void socket.destroy();
     this.#sockets.add(socket.on("close", () => this.#sockets.delete(socket)));
-    new Connection(socket, (connection, id, path) => this.#called(path, new GrpcCall(connection, id))).start();
+    const { called, failed, pace } = this.#ports;
+    const requested = (connection: Connection, id: number, path: string): void =>
+      called(path, new GrpcCall(connection, id));
+    new Connection(socket, { requested, failed, pace }).start();
   }
 
   /** Ends all connections, and refuses later ones. */
@@ -69,7 +83,8 @@ export class GrpcCall {
     this.#connection.accept(this.#id, ACCEPTED, {
       received: (piece) => {
         const messages = this.#messagesEndingIn(piece, Math.min(messageBytesMax(), MESSAGE_BYTES_MAX));
-        if (messages.length > 0) received(messages);
+        for (const part of slicesOf(messages, STEP_MESSAGES_MAX))
+          this.#connection.defer(() => this.#isOpen && received(part));
       },
       closed: () => {
         this.#isOpen = false;

@@ -234,3 +234,27 @@ test("a client may name as many resources as it is served, and may replace names
   stream.write(Buffer.from([10, 100]));
   expect((await failed).code).toBe(status.INVALID_ARGUMENT);
 });
+
+test("a burst of requests is spread over many turns of the event loop", async () => {
+  const { raw, changed } = await world();
+  let turn = 0;
+  const count = (): void => void (ticker = setImmediate(() => (turn++, count())));
+  let ticker = setImmediate(count);
+  onTestFinished(() => clearImmediate(ticker));
+  const turns = new Set<number>();
+  changed.mockImplementation(() => void turns.add(turn));
+  const stream = raw().resume();
+  stream.write(Buffer.concat([...Array.from({ length: 400 }, () => framed(requestOf("own"))), framed(Buffer.of(11))]));
+  await once(stream, "trailers");
+  expect(turns.size).toBeGreaterThanOrEqual(100);
+});
+
+test("an exception while a request is handled ends only its connection", async () => {
+  const { call, raw, changed, logged } = await world();
+  changed.mockImplementationOnce(() => expect.unreachable("a defect"));
+  const stream = raw().resume();
+  stream.write(framed(requestOf("own")));
+  await new Promise((resolve) => stream.once("close", resolve));
+  expect(logged).toEqual([expect.stringContaining("a defect")]);
+  await once(call(requestOf("own")).stream, "data");
+});

@@ -2,6 +2,7 @@ import { chmodSync, rmSync } from "node:fs";
 import { createServer, type Server as NetServer } from "node:net";
 import type { Duplex } from "node:stream";
 import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import { Pace } from "../grpc/pace.ts";
 import { type GrpcCall, GrpcServer, grpcStatus } from "../grpc/server.ts";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
 import { AdmissionQueue } from "./admission-queue.ts";
@@ -65,7 +66,7 @@ interface Session<Asked extends DiscoveryAsked = DiscoveryAsked> {
  */
 export class AdsServer {
   readonly #options: AdsServerOptions;
-  readonly #server = new GrpcServer((path, call) => this.#called(path, call));
+  readonly #server: GrpcServer;
   readonly #admissionQueue: AdmissionQueue;
   readonly #resources = new Map<string, ResourceSet>();
   readonly #sessions = new Map<string, Set<Session>>();
@@ -77,6 +78,13 @@ export class AdsServer {
   constructor(options: AdsServerOptions) {
     this.#options = options;
     this.#admissionQueue = new AdmissionQueue(options.timers);
+    const { onlyNode, timers } = options;
+    this.#server = new GrpcServer({
+      called: (path, call) => this.#called(path, call),
+      failed: (thrown) => this.#log("cannot handle a request of Envoy", onlyNode ?? "", failureOf(thrown).message),
+      // A server for many nodes may need all of the time.
+      pace: new Pace(onlyNode === undefined ? undefined : timers),
+    });
   }
 
   /** Listens on a Unix socket that only its owner can open. */
