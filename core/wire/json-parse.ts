@@ -30,7 +30,8 @@ export function parseJson(text: string, limits: JsonLimits = { depthMax: DEPTH_M
   }
 }
 
-function nestsDeeperThan(text: string, depthMax: number): boolean {
+/** Says whether objects and arrays are nested too deeply, without parsing the document. */
+export function nestsDeeperThan(text: string, depthMax: number): boolean {
   if (countUpTo(text, "[", depthMax + 1) + countUpTo(text, "{", depthMax + 1) <= depthMax) return false;
   let depth = 0;
   for (let index = 0; index < text.length; index++) {

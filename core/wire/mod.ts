@@ -14,7 +14,7 @@ export {
   encodeValue,
   jsonText,
 } from "./json-encode.ts";
-export { hasMoreJsonValues, parseJson } from "./json-parse.ts";
+export { hasMoreJsonValues, nestsDeeperThan, parseJson } from "./json-parse.ts";
 export { indentJson } from "./json-indent.ts";
 export { fieldsOf, wireName, wireNameIn } from "./names.ts";
 export { formatTime, INSTANT_MAX_MS, parseTime } from "./time.ts";

@@ -1,9 +1,21 @@
 import { request } from "node:http";
 import type { Duplex } from "node:stream";
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, Turns } from "#core/base";
+import { hasMoreJsonValues, nestsDeeperThan } from "#core/wire";
 
 const CALL_TIMEOUT_MS = 5_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * The time and memory for JSON depend on its values and not on its bytes. Envoy indents its dumps and has long names,
+ * so it reaches the limit on bytes at about the same time as the limit on values that follows from this number.
+ */
+const BYTES_PER_VALUE = 32;
+const MEMBERS_MAX = 4_096;
+const DEPTH_MAX = 64;
+/** A longer answer is parsed in a turn of the event loop of its own, because many answers may end at the same time. */
+const SHORT_LENGTH_MAX = 16 * 1024;
+
+const longAnswers = new Turns(setImmediate, { countMax: 1 });
 
 /** The address of an Envoy's admin interface: a Unix socket, a host and a port, or a function that connects. */
 export interface AdminAddress {
@@ -62,6 +74,10 @@ export class EnvoyAdmin {
   async json<T>(path: string): Promise<Result<T>> {
     const text = await this.call(path);
     if (!text.ok) return text;
+    if (text.value.length > SHORT_LENGTH_MAX) await new Promise<void>((resolve) => longAnswers.add(resolve));
+    const valuesMax = this.#answerBytesMax / BYTES_PER_VALUE;
+    if (hasMoreJsonValues(text.value, valuesMax, MEMBERS_MAX) || nestsDeeperThan(text.value, DEPTH_MAX))
+      return err("too_large", `Envoy's admin interface: the answer to ${path} has too many values or levels`);
     try {
       return ok(JSON.parse(text.value) as T);
     } catch {
