@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { EnvoyAdmin } from "./admin.ts";
 
 async function adminOf(answer: string | RequestListener): Promise<EnvoyAdmin> {
@@ -24,4 +24,21 @@ test.each([
 ])("an answer with %s is not parsed", async (_, answer) => {
   const read = await (await adminOf(answer)).json("/config_dump");
   expect(read.ok || read.failure.code).toBe("too_large");
+});
+
+test("a failure quotes only the beginning of the answer", async () => {
+  const admin = await adminOf((_, response) => response.writeHead(500).end("x".repeat(100_000)));
+  const answer = await admin.call("/ready");
+  expect(!answer.ok && answer.failure.message.length).toBeLessThan(1_000);
+});
+
+test("an answer that never ends is given up, although its connection is not idle", async () => {
+  const admin = await adminOf((_, response) => {
+    response.write("x");
+    vi.advanceTimersByTime(60_000);
+  });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const message = "Envoy's admin interface: the answer has not ended within 30 s";
+  expect(await admin.call("/ready")).toMatchObject({ failure: { code: "timeout", message } });
 });

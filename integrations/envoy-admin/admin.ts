@@ -1,9 +1,12 @@
 import { request } from "node:http";
 import type { Duplex } from "node:stream";
-import { err, ok, type Result, Turns } from "#core/base";
+import { err, ok, type Result, Turns, withEllipsis } from "#core/base";
 import { hasMoreJsonValues, nestsDeeperThan } from "#core/wire";
 
 const CALL_TIMEOUT_MS = 5_000;
+/** The timeout above begins again with each byte, so it does not end an answer that trickles in. */
+const WHOLE_CALL_MS = 30_000;
+const QUOTED_LENGTH_MAX = 500;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * The time and memory for JSON depend on its values and not on its bytes. Envoy indents its dumps and has long names,
@@ -41,7 +44,8 @@ export class EnvoyAdmin {
 
   /** Sends a request and returns the body of the answer. Any status other than 200 is a failure. */
   call(path: string, method = "GET"): Promise<Result<string>> {
-    return new Promise((resolve) => {
+    let deadline: NodeJS.Timeout | undefined;
+    return new Promise<Result<string>>((resolve) => {
       // Connections are not reused, because a socket path under /proc may later belong to another Envoy.
       // Node ignores createConnection unless the agent is left undefined.
       const agent = this.#address.createConnection ? undefined : false;
@@ -57,18 +61,23 @@ export class EnvoyAdmin {
         answer.on("end", () => {
           const text = Buffer.concat(chunks).toString("utf8");
           if (answer.statusCode === 200) resolve(ok(text));
-          else resolve(err("unavailable", `Envoy answered ${answer.statusCode} to ${path}: ${text.trim()}`));
+          else {
+            const quoted = withEllipsis(text.trim(), QUOTED_LENGTH_MAX);
+            resolve(err("unavailable", `Envoy answered ${answer.statusCode} to ${path}: ${quoted}`));
+          }
         });
       });
-      sent.setTimeout(CALL_TIMEOUT_MS, () => {
-        resolve(err("timeout", `Envoy's admin interface: no answer within ${CALL_TIMEOUT_MS / 1000} s`));
+      const giveUp = (what: string, afterMs: number): void => {
+        resolve(err("timeout", `Envoy's admin interface: ${what} within ${afterMs / 1000} s`));
         sent.destroy();
-      });
+      };
+      sent.setTimeout(CALL_TIMEOUT_MS, () => giveUp("no answer", CALL_TIMEOUT_MS));
+      deadline = setTimeout(() => giveUp("the answer has not ended", WHOLE_CALL_MS), WHOLE_CALL_MS);
       sent.on("error", (error) =>
         resolve(err("unavailable", `Envoy's admin interface: ${error.message}`, { cause: error })),
       );
       sent.end();
-    });
+    }).finally(() => clearTimeout(deadline));
   }
 
   async json<T>(path: string): Promise<Result<T>> {
