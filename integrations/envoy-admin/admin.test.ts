@@ -42,3 +42,14 @@ test("an answer that never ends is given up, although its connection is not idle
   const message = "Envoy's admin interface: the answer has not ended within 30 s";
   expect(await admin.call("/ready")).toMatchObject({ failure: { code: "timeout", message } });
 });
+
+test("only counters with a name of a sensible length and a count are returned", async () => {
+  const names = [{ toString: 1 }, 7, "x".repeat(100_000), "good"].map((name) => ({ name, value: 1 }));
+  const stats = [null, ...names, { name: "text", value: "1" }, { name: "negative", value: -1 }];
+  const counters = await (await adminOf(JSON.stringify({ stats }))).counters("");
+  expect(counters.ok && [...counters.value]).toEqual([["good", 1]]);
+});
+
+test.each(["null", "{}", '{"stats":"x"}'])("the answer %s is a failure and not a list of counters", async (answer) => {
+  expect(await (await adminOf(answer)).counters("")).toMatchObject({ ok: false });
+});

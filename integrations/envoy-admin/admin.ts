@@ -2,6 +2,7 @@ import { request } from "node:http";
 import type { Duplex } from "node:stream";
 import { err, ok, type Result, Turns, withEllipsis } from "#core/base";
 import { hasMoreJsonValues, nestsDeeperThan } from "#core/wire";
+import { countersIn, statisticsIn } from "./shape.ts";
 
 const CALL_TIMEOUT_MS = 5_000;
 /** The timeout above begins again with each byte, so it does not end an answer that trickles in. */
@@ -26,11 +27,6 @@ export interface AdminAddress {
   readonly host?: string;
   readonly port?: number;
   readonly createConnection?: () => Duplex;
-}
-
-export interface Counter {
-  readonly name: string;
-  readonly value: number;
 }
 
 export class EnvoyAdmin {
@@ -98,13 +94,10 @@ export class EnvoyAdmin {
 
   /** Returns the counters and gauges whose names match. Envoy leaves out those that are still 0. */
   async counters(filter: string): Promise<Result<ReadonlyMap<string, number>>> {
-    const stats = await this.json<{ readonly stats: readonly Partial<Counter>[] }>(
-      `/stats?format=json&usedonly&filter=${encodeURIComponent(filter)}`,
-    );
-    if (!stats.ok) return stats;
-    const plain = stats.value.stats.flatMap(({ name, value }) =>
-      name !== undefined && typeof value === "number" ? [[name, value] as const] : [],
-    );
-    return ok(new Map(plain));
+    const answer = await this.json(`/stats?format=json&usedonly&filter=${encodeURIComponent(filter)}`);
+    if (!answer.ok) return answer;
+    const statistics = statisticsIn(answer.value);
+    if (!statistics) return err("unavailable", "Envoy's admin interface: the answer to /stats has no statistics");
+    return ok(new Map(countersIn(statistics).map(({ name, value }) => [name, value])));
   }
 }
