@@ -9,8 +9,9 @@ import { openIn } from "#mesh/local";
 const QUIET_MS = 2_000;
 const POLL_MS = 200;
 const STATISTICS = "^(http|listener)\\..*downstream_(cx|rq)_(active|total)$";
-/** Matches the statistics of the listeners for incoming calls, but not those for upstreams or health checks. */
-const INBOUND = /^(?:http|listener)\.(?:public_listener|ingress_\d+|\w+_gateway|\S+\.internal\.\S+)\.downstream_\w+$/;
+/** No part of these patterns may be searched again for each match of another part, because the task chooses the names. */
+const OWNER = /^(?:http|listener)\.(\S+)\.downstream_\w+$/;
+const INBOUND_OWNER = /^(?:public_listener|ingress_\d+|\w+_gateway)$|.\.internal\../;
 
 type Ask = <T>(use: (admin: EnvoyAdmin) => Promise<Result<T>>) => Promise<Result<T>>;
 
@@ -26,10 +27,15 @@ export async function drain(ask: Ask, ports: { clock: Clock; timers: Timers; sig
   while (!signal.aborted) {
     const counters = await ask((admin) => admin.counters(STATISTICS));
     if (!counters.ok) return;
-    const inbound = new Map([...counters.value].filter(([name]) => INBOUND.test(name) && !name.includes(".worker_")));
+    const inbound = new Map([...counters.value].filter(([name]) => isInbound(name)));
     const arrived = [...inbound].reduce((sum, [name, count]) => (name.endsWith("_total") ? sum + count : sum), 0);
     if (arrived !== last.arrived) last = { arrived, atMs: clock.monotonicMs() };
     if (openIn(inbound) === 0 && clock.monotonicMs() - last.atMs >= QUIET_MS) return;
     await new Promise<void>((resolve) => void timers.after(POLL_MS, resolve));
   }
+}
+
+/** Whether a statistic belongs to a listener for incoming calls, and not to one for upstreams or health checks. */
+function isInbound(name: string): boolean {
+  return INBOUND_OWNER.test(OWNER.exec(name)?.[1] ?? "") && !name.includes(".worker_");
 }
