@@ -3,3 +3,4 @@
  * types. Loading them takes longer than most commands need in total.
  */
 export { EnvoyAdmin } from "./admin.ts";
+export { type AnswerObject, isAnswerObject, objectsIn } from "./shape.ts";

@@ -62,7 +62,8 @@ export function differencesOf(wanted: WantedResources, held: readonly HeldResour
   const names = new Set(shown.map(({ kind, name }) => `${kind} ${name}`));
   // Envoy itself creates an endpoint assignment for every static cluster, so assignments are never superfluous.
   const others = held.filter(({ kind }) => kind !== "endpoint" && kind !== "secret");
-  const used = new Set(held.filter(({ kind }) => kind === "listener").flatMap(({ config }) => routesIn(config)));
+  const used = new Set<string>();
+  for (const { kind, config } of held) if (kind === "listener") addRoutes(config, used);
   for (const { kind, name } of others) {
     // Envoy keeps the routes of a replaced listener until that listener's connections have ended.
     const isLeaving = kind === "route" && !used.has(name);
@@ -71,10 +72,9 @@ export function differencesOf(wanted: WantedResources, held: readonly HeldResour
   return lines;
 }
 
-/** Returns the names of the route configurations to which a listener refers. */
-function routesIn(listener: unknown): string[] {
-  if (typeof listener !== "object" || listener === null) return [];
-  return Object.entries(listener).flatMap(([field, value]) =>
-    field === "route_config_name" ? [String(value)] : routesIn(value),
-  );
+/** Collects the names of the route configurations to which a listener refers. */
+function addRoutes(part: unknown, names: Set<string>): void {
+  if (typeof part !== "object" || part === null) return;
+  if ("route_config_name" in part && typeof part.route_config_name === "string") names.add(part.route_config_name);
+  for (const inner of Object.values(part)) addRoutes(inner, names);
 }

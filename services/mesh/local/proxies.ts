@@ -1,8 +1,17 @@
-import { EnvoyAdmin } from "#integrations/envoy-admin";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { withEllipsis } from "#core/base";
+import { hasMoreJsonValues } from "#core/wire";
+import { type AnswerObject, EnvoyAdmin, isAnswerObject, objectsIn } from "#integrations/envoy-admin";
 import { isSame } from "#client/process";
 import { RunFolder, type RunRecord } from "./run-folder.ts";
 import { readRefused, type RefusedResources } from "./refused.ts";
 import { addressesIn, readWanted, type WantedResources } from "./wanted.ts";
+
+/** A dump may list this many resources beyond those that were sent, for example from an earlier configuration. */
+const OTHER_RESOURCES_MAX = 10_000;
+const TEXT_LENGTH_MAX = 4_096;
+/** Envoy shows its version between its commit and the kind of its build. */
+const ENVOY_VERSION = /\/(\d{1,9}\.\d{1,9}\.\d{1,9})\//;
 
 /** A resource that Envoy uses or has refused. */
 export interface HeldResource {
@@ -30,15 +39,6 @@ export interface ProxyState {
   readonly resources: readonly HeldResource[];
 }
 
-interface ErrorState {
-  readonly details?: string;
-  readonly version_info?: string;
-}
-
-interface Dump {
-  readonly configs?: readonly Readonly<Record<string, unknown>>[];
-}
-
 export async function proxiesOf(root: string): Promise<ProxyState[]> {
   const found = RunFolder.all(root).flatMap((folder) => {
     const record = folder.read();
@@ -54,43 +54,52 @@ async function stateOf(folder: RunFolder, record: RunRecord): Promise<ProxyState
   return { record, isOwned: folder.liveOwner() !== undefined, isRunning, ...state };
 }
 
-/** Asks an Envoy for its state. `wanted` and `refused` are what its control plane knows. */
+/**
+ * Asks an Envoy for its state. `wanted` and `refused` are what its control plane knows. If the Envoy is not trusted,
+ * `listenerValuesMax` says how many JSON values the listener of a name can have.
+ */
 export async function envoyStateOf(
   admin: EnvoyAdmin,
   wanted: WantedResources,
   refused: RefusedResources,
+  listenerValuesMax: (name: string) => number = () => Infinity,
 ): Promise<Pick<ProxyState, "isConnected" | "envoyVersion" | "resources">> {
   const [dump, counters, info] = await Promise.all([
-    admin.json<Dump>("/config_dump?include_eds"),
+    admin.json("/config_dump?include_eds"),
     admin.counters("^control_plane\\.connected_state$"),
-    admin.json<{ readonly version?: string }>("/server_info"),
+    admin.json("/server_info"),
   ]);
+  const held = dump.ok ? resourcesIn(dump.value, wanted.length + OTHER_RESOURCES_MAX) : [];
   return {
     isConnected: counters.ok ? (counters.value.get("control_plane.connected_state") ?? 0) === 1 : undefined,
-    envoyVersion: info.ok ? (/\/(\d+\.\d+\.\d+)\//.exec(info.value.version ?? "")?.[1] ?? "") : "",
-    resources: dump.ok ? withRefusals(await withTrueVersions(resourcesIn(dump.value), wanted), refused) : [],
+    envoyVersion: info.ok ? (ENVOY_VERSION.exec(textOf(objectOrNone(info.value)?.["version"]))?.[1] ?? "") : "",
+    resources: dump.ok ? withRefusals(await withTrueVersions(held, wanted, listenerValuesMax), refused) : [],
   };
 }
 
 /**
  * Corrects the versions of listeners. If only the filters of a listener change, Envoy uses the new ones but still shows
- * the version of the listener before the change.
+ * the version of the listener before the change. Encoding is slow, so each listener that was sent is encoded at most
+ * once, and in a turn of the event loop of its own.
  */
 async function withTrueVersions(
   held: readonly HeldResource[],
   sent: WantedResources,
+  valuesMax: (name: string) => number,
 ): Promise<readonly HeldResource[]> {
-  const wanted = new Map(sent.map(({ kind, name, version }) => [`${kind} ${name}`, version]));
-  const isDoubtful = ({ kind, name, version }: HeldResource): boolean =>
-    kind === "listener" && version !== "" && version !== wanted.get(`${kind} ${name}`);
-  if (!held.some(isDoubtful)) return held;
-  // Envoy's message types are loaded on demand, because that takes longer than the rest of a command.
-  const { contentVersion } = await import("./content-version.ts");
-  return held.map((resource) => {
-    if (!isDoubtful(resource)) return resource;
+  const unchecked = new Map(sent.filter(({ kind }) => kind === "listener").map(({ name, version }) => [name, version]));
+  const corrected = [...held];
+  for (const [at, resource] of held.entries()) {
     const { kind, name, config, version } = resource;
-    return { ...resource, version: contentVersion(kind, name, config) ?? version };
-  });
+    if (kind !== "listener" || !config || version === "" || version === (unchecked.get(name) ?? version)) continue;
+    unchecked.delete(name);
+    // Envoy's message types are loaded on demand, because that takes longer than the rest of a command.
+    const { contentVersion } = await import("./content-version.ts");
+    await nextTurn();
+    if (hasMoreJsonValues(JSON.stringify(config), valuesMax(name), Infinity)) continue;
+    corrected[at] = { ...resource, version: contentVersion(kind, name, config) ?? version };
+  }
+  return corrected;
 }
 
 /**
@@ -98,7 +107,7 @@ async function withTrueVersions(
  * if Envoy does not answer.
  */
 export async function heldBy(admin: EnvoyAdmin, folder: string): Promise<readonly HeldResource[] | undefined> {
-  const dump = await admin.json<Dump>("/config_dump");
+  const dump = await admin.json("/config_dump");
   return dump.ok ? withRefusals(resourcesIn(dump.value), readRefused(folder)) : undefined;
 }
 
@@ -130,36 +139,42 @@ const places = [
   { kind: "endpoint", list: "dynamic_endpoint_configs", field: "endpoint_config" },
 ] as const;
 
-function resourcesIn({ configs = [] }: Dump): HeldResource[] {
-  return configs.flatMap((config) =>
-    places.flatMap(({ kind, list, field }) => {
-      const rows = (config[list] ?? []) as readonly Readonly<Record<string, unknown>>[];
-      return rows.filter((row) => !isLeaving(row)).map((row) => heldResource(kind, field, row));
-    }),
-  );
+function resourcesIn(dump: unknown, countMax = Infinity): HeldResource[] {
+  const held: HeldResource[] = [];
+  for (const config of objectsIn(objectOrNone(dump)?.["configs"]))
+    for (const { kind, list, field } of places)
+      for (const row of objectsIn(config[list])) {
+        if (held.length >= countMax) return held;
+        if (!isLeaving(row)) held.push(heldResource(kind, field, row));
+      }
+  return held;
 }
 
 /** Whether a listener has been removed and is only draining its open connections. */
-function isLeaving(row: Readonly<Record<string, unknown>>): boolean {
+function isLeaving(row: AnswerObject): boolean {
   const isUsed = ["active_state", "warming_state", "error_state"].some((state) => row[state] !== undefined);
   return row["draining_state"] !== undefined && !isUsed;
 }
 
-function heldResource(kind: HeldResource["kind"], field: string, row: Readonly<Record<string, unknown>>): HeldResource {
+function heldResource(kind: HeldResource["kind"], field: string, row: AnswerObject): HeldResource {
   // A listener is nested one level deeper, below the state that it is in.
-  const active = (row["active_state"] ?? row["warming_state"] ?? row) as Readonly<Record<string, unknown>>;
-  const config = active[field] as { readonly name?: string; readonly cluster_name?: string } | undefined;
-  const error = row["error_state"] as ErrorState | undefined;
-  const name = config?.name ?? config?.cluster_name ?? row["name"];
+  const active = objectOrNone(row["active_state"] ?? row["warming_state"]) ?? row;
+  const config = objectOrNone(active[field]);
+  const error = objectOrNone(row["error_state"]);
+  const name = config?.["name"] ?? config?.["cluster_name"] ?? row["name"];
   return {
     kind,
     name: textOf(name),
     version: kind === "endpoint" ? addressesIn(config) : textOf(active["version_info"]),
-    refusal: error && { reason: error.details ?? "", version: error.version_info ?? "" },
+    refusal: error && { reason: textOf(error["details"]), version: textOf(error["version_info"]) },
     config,
   };
 }
 
 function textOf(value: unknown): string {
-  return typeof value === "string" ? value : "";
+  return typeof value === "string" ? withEllipsis(value, TEXT_LENGTH_MAX) : "";
+}
+
+function objectOrNone(value: unknown): AnswerObject | undefined {
+  return isAnswerObject(value) ? value : undefined;
 }

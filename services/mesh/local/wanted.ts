@@ -39,9 +39,15 @@ export function addressesIn(assignment: unknown): string {
     const address = (fields["socketAddress"] ?? fields["socket_address"]) as
       | Readonly<Record<string, unknown>>
       | undefined;
-    if (address) found.push(`${String(address["address"])}:${String(address["portValue"] ?? address["port_value"])}`);
+    if (address)
+      found.push(`${plainText(address["address"])}:${plainText(address["portValue"] ?? address["port_value"])}`);
     else for (const inner of Object.values(fields)) visit(inner);
   };
   visit(assignment);
   return found.toSorted().join(" ");
+}
+
+/** `String` would throw on an object that has a member `toString`, which a program that poses as Envoy can send. */
+function plainText(value: unknown): string {
+  return typeof value === "string" || typeof value === "number" ? String(value) : "";
 }

@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -79,4 +82,73 @@ test.runIf(canRefuseDescriptors())("the admin interface cannot send descriptors"
   expect(await ask()).toMatchObject({ failure: { code: "unavailable" } });
   const { outcome } = await startDescriptorSender(folder, "listen", "admin.sock", "HTTP/1.0 200 OK\r\n\r\nLIVE");
   expect([await ask(), await outcome]).toEqual([ok("LIVE"), "refused"]);
+});
+
+/** Returns a proxy whose task gives the same answer to all requests of the admin interface. */
+async function proxyAnswering(answer: unknown) {
+  const folder = mkdtempSync(join(tmpdir(), "drover-proxy-"));
+  const [path, asked] = [join(folder, "admin.sock"), [] as unknown[]];
+  const server = createServer(({ url }, response) => void (asked.push(url), response.end(JSON.stringify(answer))));
+  await once(server.listen(path), "listening");
+  const nothing = { [Symbol.dispose]: () => undefined };
+  const arrivals = new AdmissionQueue(systemTimers);
+  const proxy = new WorkloadProxy(
+    {
+      proxy: { kind: "mesh-gateway", id: "g", service: "g", bindAddress: "", port: 0, gatewayService: "g" },
+      adsSocket: "",
+      adminSocket: "",
+      adminBind: undefined,
+      pinAdmin: () => ok({ ...nothing, path }),
+      connect: () => connect(path),
+      changed: () => undefined,
+    },
+    { watch: (_proxy, observer) => (observer.changed(gatewayWith(80)), nothing) },
+    { encoder: new Encoder(), arrivals, clock: systemClock, timers: systemTimers, logger },
+  );
+  onTestFinished(() => {
+    proxy[Symbol.dispose]();
+    server.close();
+    rmSync(folder, { recursive: true });
+  });
+  return { proxy, asked };
+}
+
+test("a report survives a dump in which anything has the wrong type or length", async () => {
+  const [odd, long] = [{ toString: 1 }, "x".repeat(100_000)];
+  const listeners = [
+    null,
+    { name: "a", error_state: { details: odd, version_info: odd }, listener: { route_config_name: odd } },
+    { name: long, version_info: long, error_state: { details: long } },
+  ];
+  const endpoints = [{ endpoint_config: { cluster_name: "b", socket_address: { address: odd, port_value: odd } } }];
+  const configs = [
+    null,
+    { dynamic_listeners: listeners, dynamic_endpoint_configs: endpoints, dynamic_route_configs: 1 },
+  ];
+  const { proxy } = await proxyAnswering({ configs, version: odd, stats: [] });
+  const report = await proxy.report();
+  expect(report).toMatchObject({ State: "disconnected", Resources: [{ Name: "a", Refused: "" }, {}, { Name: "b" }] });
+  expect(JSON.stringify(report).length).toBeLessThan(20_000);
+});
+
+test("a report has a limited number of resources and counters", async () => {
+  const stats = Array.from({ length: 31_000 }, (_, at) => ({ name: `c${at}`, value: 1 }));
+  const rows = Array.from({ length: 20_000 }, () => ({}));
+  const { proxy } = await proxyAnswering({ configs: [{ dynamic_active_clusters: rows }], stats });
+  const { Resources, Counters } = (await proxy.report()) as { Resources: unknown[]; Counters: object };
+  expect(Resources.length).toBeLessThan(11_000);
+  expect(Object.keys(Counters).length).toBe(30_000);
+});
+
+test("a listener is encoded again only if it was sent, only once, and only if it has a plausible size", async () => {
+  const { proxy } = await proxyAnswering({});
+  const { Differences } = (await proxy.report()) as { Differences: string[] };
+  const sent = Differences.join("\n").match(/listener (\S+): missing/)?.[1] ?? "";
+  const versionsOf = async (...listeners: object[]): Promise<boolean[]> => {
+    const rows = listeners.map((listener) => ({ active_state: { version_info: "shown", listener } }));
+    const report = await (await proxyAnswering({ configs: [{ dynamic_listeners: rows }] })).proxy.report();
+    return (report as { Resources: { Version: string }[] }).Resources.map(({ Version }) => Version === "shown");
+  };
+  expect(await versionsOf({ name: "other" }, { name: sent }, { name: sent })).toEqual([true, false, true]);
+  expect(await versionsOf({ name: sent, filter_chains: Array.from({ length: 20_000 }, () => ({})) })).toEqual([true]);
 });

@@ -32,6 +32,10 @@ import { drain } from "./drain.ts";
  */
 const STREAMS_MAX = 4;
 const ADMIN_BYTES_MAX = 8 * 1024 * 1024;
+/** A server refuses a report in which an object has many more members than this. */
+const COUNTERS_MAX = 30_000;
+/** A listener in a dump may have this many JSON values, and one more for each byte of the listener that was sent. */
+const LISTENER_VALUES_BASE = 4_096;
 const COUNTERS = "^cluster\\..*\\.upstream_(rq_(total|completed|5xx)|cx_total)$";
 
 /** The things that all proxies of a node share. */
@@ -168,8 +172,10 @@ export class WorkloadProxy implements Disposable {
   async report(): Promise<object> {
     const { id, service, kind, port } = this.#request.proxy;
     const wanted = this.#sent ? wantedOf(resourcesIn(this.#sent), this.#sent.set) : [];
+    const listeners = this.#sent?.set.listener;
+    const valuesMax = (name: string): number => LISTENER_VALUES_BASE + (listeners?.get(name)?.bytes.length ?? 0);
     const [state, counters] = await Promise.all([
-      this.ask(async (admin) => ({ ok: true, value: await envoyStateOf(admin, wanted, this.#refused()) })),
+      this.ask(async (admin) => ({ ok: true, value: await envoyStateOf(admin, wanted, this.#refused(), valuesMax) })),
       this.ask((admin) => admin.counters(COUNTERS)),
     ]);
     const { isConnected, envoyVersion = "", resources = [] } = state.ok ? state.value : {};
@@ -189,7 +195,7 @@ export class WorkloadProxy implements Disposable {
         Config: config,
       })),
       Differences: differencesOf(wanted, resources),
-      Counters: Object.fromEntries(counters.ok ? counters.value : []),
+      Counters: Object.fromEntries(counters.ok ? [...counters.value].slice(0, COUNTERS_MAX) : []),
     };
   }
 
