@@ -152,3 +152,11 @@ test("a listener is encoded again only if it was sent, only once, and only if it
   expect(await versionsOf({ name: "other" }, { name: sent }, { name: sent })).toEqual([true, false, true]);
   expect(await versionsOf({ name: sent, filter_chains: Array.from({ length: 20_000 }, () => ({})) })).toEqual([true]);
 });
+
+test("simultaneous reports share their requests to the admin interface", async () => {
+  const { proxy, asked } = await proxyAnswering({});
+  await Promise.all([proxy.report(), proxy.report(), proxy.report()]);
+  expect(asked).toHaveLength(4);
+  await proxy.report();
+  expect(asked).toHaveLength(8);
+});

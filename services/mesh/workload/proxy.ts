@@ -78,6 +78,7 @@ export class WorkloadProxy implements Disposable {
   #hasAccepted = false;
   #outage: Failure | undefined;
   #mistake: Failure | undefined;
+  #reporting: Promise<object> | undefined;
 
   constructor(request: WorkloadRequest, source: MeshSource, ports: WorkloadPorts) {
     this.#request = request;
@@ -169,7 +170,12 @@ export class WorkloadProxy implements Disposable {
     return drain((use) => this.ask(use), { ...this.#ports, signal: this.#closed.signal });
   }
 
-  async report(): Promise<object> {
+  /** Simultaneous callers share one report, because each report may hold several large answers in memory. */
+  report(): Promise<object> {
+    return (this.#reporting ??= this.#report().finally(() => (this.#reporting = undefined)));
+  }
+
+  async #report(): Promise<object> {
     const { id, service, kind, port } = this.#request.proxy;
     const wanted = this.#sent ? wantedOf(resourcesIn(this.#sent), this.#sent.set) : [];
     const listeners = this.#sent?.set.listener;
