@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
 import { err, type Logger, ok } from "#core/base";
 import { systemClock, systemTimers } from "#cli/platform";
@@ -159,4 +160,17 @@ test("simultaneous reports share their requests to the admin interface", async (
   expect(asked).toHaveLength(4);
   await proxy.report();
   expect(asked).toHaveLength(8);
+});
+
+test("a task has only a few connections to its control plane at a time", async () => {
+  const { proxy } = await proxyAnswering({});
+  const open = (): PassThrough => {
+    const socket = new PassThrough();
+    proxy.accept(socket);
+    return socket;
+  };
+  const sockets = Array.from({ length: 6 }, open);
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, false, false, false, true, true]);
+  await Promise.all(sockets.slice(0, 4).map((socket) => once(socket.destroy(), "close")));
+  expect(open().destroyed).toBe(false);
 });

@@ -27,10 +27,11 @@ import type { MeshSource } from "#mesh/source";
 import { drain } from "./drain.ts";
 
 /**
- * The limits on the streams and the admin answers of a proxy's task. The task is untrusted, because its job may run any
+ * The limits on the streams, the connections and the admin answers of a proxy's task. The task is untrusted, because its job may run any
  * program instead of Envoy.
  */
 const STREAMS_MAX = 4;
+const CONNECTIONS_MAX = 4;
 const ADMIN_BYTES_MAX = 8 * 1024 * 1024;
 /** A server refuses a report in which an object has many more members than this. */
 const COUNTERS_MAX = 30_000;
@@ -73,6 +74,7 @@ export class WorkloadProxy implements Disposable {
   #isClosed = false;
   #sent: Configuration | undefined;
   #hasArrived = false;
+  #connections = 0;
   #leaveArrivals: (() => void) | undefined;
   #hosts: ReadonlyMap<string, string> = new Map();
   #hasAccepted = false;
@@ -119,6 +121,10 @@ export class WorkloadProxy implements Disposable {
   }
 
   accept(socket: Duplex): void {
+    // Envoy needs one connection. Each further one could hold unread copies of the whole configuration.
+    if (this.#connections >= CONNECTIONS_MAX) return void socket.destroy();
+    this.#connections++;
+    socket.once("close", () => this.#connections--);
     // Close a half-open connection here. The server would leave it open, and it would count against the connection
     // limit of the task's socket.
     socket.once("end", () => socket.destroy());
