@@ -3,4 +3,12 @@
  * types. Loading them takes longer than most commands need in total.
  */
 export { EnvoyAdmin } from "./admin.ts";
-export { type AnswerObject, isAnswerObject, objectsIn } from "./shape.ts";
+export {
+  type AnswerObject,
+  countersIn,
+  isAmount,
+  isAnswerObject,
+  isStatisticName,
+  objectsIn,
+  statisticsIn,
+} from "./shape.ts";

@@ -1,12 +1,23 @@
-import type { Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import type { Bin, VersionReading } from "#core/canary";
-import type { EnvoyAdmin } from "#integrations/envoy-admin";
+import {
+  type AnswerObject,
+  countersIn,
+  type EnvoyAdmin,
+  isAmount,
+  isAnswerObject,
+  isStatisticName,
+  objectsIn,
+  statisticsIn,
+} from "#integrations/envoy-admin";
 
 /**
  * The maximum number of histogram bins that are kept. Envoy has only 90 bins for each power of ten, so only a program
  * that poses as Envoy can exceed this.
  */
 const BINS_MAX = 2_000;
+/** Nine statistics are requested for each cluster. The rest is a margin. */
+const CLUSTER_STATISTICS_MAX = 16;
 
 export interface Statistics {
   readonly stats: readonly {
@@ -23,12 +34,38 @@ interface StatsHistogram {
 
 /**
  * Reads the statistics by which a canary is judged, for the clusters that match a pattern. It requests Envoy's finest
- * histogram bins, because the default bins do not distinguish 12 from 22 ms.
+ * histogram bins, because the default bins do not distinguish 12 from 22 ms. If the Envoy is not trusted, `clustersMax`
+ * says how many clusters can match.
  */
-export function readStatistics(admin: EnvoyAdmin, clusters: string): Promise<Result<Statistics>> {
+export async function readStatistics(
+  admin: EnvoyAdmin,
+  clusters: string,
+  clustersMax = Infinity,
+): Promise<Result<Statistics>> {
   const names = "(retry\\.)?upstream_rq_(completed|5xx)|upstream_rq_(total|active|time)|membership_healthy";
   const filter = `^cluster\\.${clusters}\\.(${names}|outlier_detection\\.ejections_active)$`;
-  return admin.json(`/stats?format=json&usedonly&histogram_buckets=detailed&filter=${encodeURIComponent(filter)}`);
+  const answer = await admin.json(
+    `/stats?format=json&usedonly&histogram_buckets=detailed&filter=${encodeURIComponent(filter)}`,
+  );
+  if (!answer.ok) return answer;
+  const entries = statisticsIn(answer.value);
+  if (!entries) return err("unavailable", "Envoy's admin interface: the answer to /stats has no statistics");
+  const details = entries.flatMap(({ histograms }) =>
+    isAnswerObject(histograms) ? objectsIn(histograms["details"]) : [],
+  );
+  if (entries.length + details.length > clustersMax * CLUSTER_STATISTICS_MAX)
+    return err("too_large", "Envoy's admin interface: the answer to /stats has more statistics than were requested");
+  return ok({ stats: [...countersIn(entries), { histograms: { details: details.flatMap(checkedHistogram) } }] });
+}
+
+function checkedHistogram({ name, totals }: AnswerObject): StatsHistogram[] {
+  if (!isStatisticName(name)) return [];
+  const bins = objectsIn(totals)
+    .slice(0, BINS_MAX)
+    .flatMap(({ lower_bound: lower, width, count }) =>
+      isAmount(lower) && isAmount(width) && isAmount(count) ? [{ lower_bound: lower, width, count }] : [],
+    );
+  return [{ name, totals: bins }];
 }
 
 /**

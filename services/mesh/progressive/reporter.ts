@@ -69,9 +69,9 @@ export class SplitReporter {
     if (metering.isReading) return;
     metering.isReading = true;
     const splits = measuredBy(caller);
-    const names = splits.flatMap(({ facts: { clusters } }) => [...clusters.canary, ...clusters.baseline]);
+    const names = new Set(splits.flatMap(({ facts: { clusters } }) => [...clusters.canary, ...clusters.baseline]));
     await caller.proxy.ask(async (admin) => {
-      const read = await readStatistics(admin, `(${[...new Set(names)].map(statName).map(escapeRegex).join("|")})`);
+      const read = await readStatistics(admin, `(${[...names].map(statName).map(escapeRegex).join("|")})`, names.size);
       if (!read.ok) return read;
       for (const each of splits) {
         const reading = (role: "canary" | "baseline") =>
