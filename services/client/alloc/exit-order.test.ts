@@ -36,7 +36,8 @@ async function runPair(lifecycle: Task["lifecycle"], leader = false) {
   const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
   const environment = allocEnvironment({ folder, driver, time, boot: "first", node: sampleNode(1), logger });
   const store = new AllocStore({ stateDirectory: folder, timers: time, logger });
-  const runner = orThrow(AllocRunner.create(allocation, environment, store, { changed: () => undefined }));
+  const changed = vi.fn();
+  const runner = orThrow(AllocRunner.create(allocation, environment, store, { changed }));
   store.writeAllocation(allocation);
   await time.pass(1_000);
   runner.begin();
@@ -48,7 +49,7 @@ async function runPair(lifecycle: Task["lifecycle"], leader = false) {
       return time.pass(5_000);
     },
   }));
-  return { runner, time, driver: runner.liveTasks()[0]!.driver, other: other!, main: main! };
+  return { runner, time, changed, driver: runner.liveTasks()[0]!.driver, other: other!, main: main! };
 }
 
 test.each([
@@ -160,4 +161,31 @@ test.each(requests)("a %s waits until the driver finds the task running", async 
   confirm.mockResolvedValue(ok(undefined));
   await time.pass(1_000);
   expect(count()).toBeGreaterThan(0);
+});
+
+test("the node waits only a minute for an exit status from an absent driver, and the work still counts", async () => {
+  const { runner, time, changed, driver, main } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(AWAY);
+  main.exitAt("unknown");
+  runner.giveUp();
+  expect(runner.mayHaveExited).toBe(true);
+  await time.pass(59_000);
+  expect(runner.mayHaveExited).toBe(true);
+  changed.mockClear();
+  await time.pass(1_000);
+  expect([runner.mayHaveExited, changed.mock.calls.length]).toEqual([false, 1]);
+  runner.stopIfUnwanted();
+  await time.pass(600_000);
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a failure waits only a minute for an exit status from an absent driver", async () => {
+  const { runner, time, driver, other, main } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(AWAY);
+  main.exitAt("unknown");
+  await other.report(1);
+  expect(runner.report.taskStates["other"]?.failed).toBe(false);
+  await time.pass(60_000);
+  expect(runner.report.taskStates["other"]?.failed).toBe(true);
 });

@@ -1,17 +1,18 @@
 import type { AllocEffect } from "#core/runner";
-import type { ExitTime } from "#client/driver/contract";
+import type { Driver, ExitTime } from "#client/driver/contract";
 import type { NamedTimers } from "./named-timers.ts";
 
 /** Closer times prove no order, because a disk that recovers from a stall records all waiting exits at once. */
 const SIMULTANEOUS_MS = 1_000;
 /** A driver can stop expecting an exit without saying so, for example when it loses sight of a container. */
 const RECHECK_MS = 200;
-/** The longest wait for tasks that cannot be recovered, for example because their daemon is down. */
-const UNSURE_WAIT_MS = 60_000;
+/** The longest wait for a task that cannot be recovered, or for an exit status from a daemon or plugin that is away. */
+export const UNSURE_WAIT_MS = 60_000;
 
 interface OrderedTask {
   /** Whether the success of this task can finish the work of its allocation. */
   readonly canFinishWork: boolean;
+  readonly driver: Pick<Driver, "confirm">;
   readonly isUnsure: boolean;
   readonly unreportedExitTimeMs: ExitTime | undefined;
 }
@@ -64,7 +65,9 @@ export class Setbacks {
   #mayHaveFinishedBefore(task: OrderedTask, setback: Setback): boolean {
     if (task === setback.task || !task.canFinishWork || this.heldExitTimeMs(task) !== undefined) return false;
     const timeMs = task.unreportedExitTimeMs;
-    if (timeMs === undefined) return task.isUnsure && this.#waitedMs < UNSURE_WAIT_MS;
+    const mayWait = this.#waitedMs < UNSURE_WAIT_MS;
+    if (timeMs === undefined) return task.isUnsure && mayWait;
+    if (task.driver.confirm && !mayWait) return false;
     if (timeMs === "unknown" || typeof setback.exitTimeMs !== "number") return true;
     return timeMs < setback.exitTimeMs + SIMULTANEOUS_MS;
   }

@@ -30,6 +30,7 @@ import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
+import { UnreportedExits } from "./unreported-exits.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -57,6 +58,7 @@ export class AllocRunner {
   readonly #health: HealthJudge;
   readonly #hooks: HookRunner;
   readonly #tasks: ReadonlyMap<string, TaskRunner>;
+  readonly #exits: UnreportedExits;
   #cleanup: "due" | "running" | "over" = "due";
   #isInTransition = false;
   #isDetached = false;
@@ -99,6 +101,8 @@ export class AllocRunner {
     });
     this.#hooks = parts.hooks;
     this.#tasks = this.#createTasks();
+    const transition = this.#transition.bind(this);
+    this.#exits = new UnreportedExits({ machine: this.#machine, tasks: this.#tasks, timers: this.#timers, transition });
   }
 
   static create(
@@ -149,8 +153,9 @@ export class AllocRunner {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
+  /** Whether a task may have exited unnoticed, and the node should wait for its exit status. */
   get mayHaveExited(): boolean {
-    return [...this.#tasks.values()].some((task) => task.isUnsure || task.hasUnreportedExit);
+    return this.#exits.holdUpNode();
   }
 
   /** Whether the batch work is done. Sidecars, poststart tasks and poststop tasks may still run. */
@@ -203,7 +208,7 @@ export class AllocRunner {
   stopIfUnwanted(): void {
     const { clientStatus, desiredTransition } = this.#allocation;
     const mayHaveFinished =
-      clientStatus === "lost" && isBatchJob(this.#job) && (this.mayHaveExited || this.hasFinishedWork);
+      clientStatus === "lost" && isBatchJob(this.#job) && (this.#exits.arePossible || this.hasFinishedWork);
     if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
@@ -228,7 +233,7 @@ export class AllocRunner {
 
   stop(skipShutdownDelay: boolean): void {
     const drains = !this.isStopping && !skipShutdownDelay && rulesOf(this.#group).drainLimitNs !== 0;
-    this.#afterLookingForExits(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
+    this.#exits.lookBefore(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
     if (drains) void this.proxies.drain().then(() => this.#transition(() => this.#machine.timer("drain", this.#nowMs)));
   }
 
@@ -239,7 +244,7 @@ export class AllocRunner {
   giveUp(): void {
     this.#allocation = { ...this.#allocation, clientStatus: "lost" };
     this.#store.writeAllocation(this.#allocation);
-    if (this.mayHaveExited) this.stopIfUnwanted();
+    if (this.#exits.arePossible) this.stopIfUnwanted();
     else this.stop(false);
   }
 
@@ -290,7 +295,7 @@ export class AllocRunner {
     if (machine.beganAtMs === 0) return;
     const nowMs = this.#nowMs;
     const isDue = machine.behindSchedule(nowMs).length > 0;
-    if (isDue && !this.mayHaveExited) return this.#transition(() => machine.followSchedules(this.#nowMs));
+    if (isDue && !this.#exits.arePossible) return this.#transition(() => machine.followSchedules(this.#nowMs));
     if ([...machine.tasks].some(({ spec, isDead }) => spec.hours && !isDead))
       this.#timers.arm("schedules", MINUTE_MS - (nowMs % MINUTE_MS), () => this.#watchSchedules());
     else this.#timers.disarm("schedules");
@@ -406,7 +411,7 @@ export class AllocRunner {
   }
 
   #judgeHealth(effects: readonly AllocEffect[]): void {
-    const health = this.#health.judge(this.#inJob(), () => this.mayHaveExited || effects.some(isRecovery));
+    const health = this.#health.judge(this.#inJob(), () => this.#exits.arePossible || effects.some(isRecovery));
     if (health === undefined) return;
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
     this.#decideHealth(health.kind === "healthy");
@@ -442,12 +447,7 @@ export class AllocRunner {
     if (effect.kind === "task") return this.#task(effect.task).carryOut(effect.effect);
     if (effect.kind === "disarm") return this.#timers.disarm(effect.timer);
     const fire: Transition = () => this.#machine.timer(effect.timer, this.#nowMs);
-    this.#timers.arm(effect.timer, effect.delayMs, () => this.#afterLookingForExits(fire));
-  }
-
-  #afterLookingForExits(transition: Transition): void {
-    for (const task of this.#tasks.values()) if (task.hasUnreportedExit) this.#machine.expectExit(task.name);
-    this.#transition(transition);
+    this.#timers.arm(effect.timer, effect.delayMs, () => this.#exits.lookBefore(fire));
   }
 
   #inJob(): GroupInJob {

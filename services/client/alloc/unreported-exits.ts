@@ -1,0 +1,59 @@
+import type { AllocEffect, AllocMachine } from "#core/runner";
+import { UNSURE_WAIT_MS } from "./exit-order.ts";
+import type { NamedTimers } from "./named-timers.ts";
+import type { TaskRunner } from "./task-runner.ts";
+
+type Transition = () => readonly AllocEffect[];
+
+interface UnreportedExitsPorts {
+  readonly machine: Pick<AllocMachine, "task" | "expectExit">;
+  readonly tasks: ReadonlyMap<string, TaskRunner>;
+  readonly timers: NamedTimers;
+  readonly transition: (transition: Transition) => void;
+}
+
+/** Keeps an allocation from acting on tasks that have exited before their drivers have said so. */
+export class UnreportedExits {
+  readonly #ports: UnreportedExitsPorts;
+  /** The latest run of each task whose exit status the node has waited for. */
+  readonly #waits = new Map<string, { readonly run: number | undefined; isOver: boolean }>();
+
+  constructor(ports: UnreportedExitsPorts) {
+    this.#ports = ports;
+  }
+
+  get arePossible(): boolean {
+    return [...this.#ports.tasks.values()].some((task) => task.isUnsure || task.hasUnreportedExit);
+  }
+
+  /**
+   * Whether the node should wait for an exit status. A daemon or plugin may never come back, and must not keep the tasks
+   * of other drivers from the node, so the wait for it is limited. It begins with the first call that finds the exit.
+   */
+  holdUpNode(): boolean {
+    const isAwaited = (task: TaskRunner): boolean => task.isUnsure || (task.hasUnreportedExit && this.#mayWait(task));
+    return [...this.#ports.tasks.values()].filter(isAwaited).length > 0;
+  }
+
+  #mayWait({ name, driver }: TaskRunner): boolean {
+    if (!driver.confirm) return true;
+    const { machine, timers, transition } = this.#ports;
+    const run = machine.task(name)?.liveRun;
+    const known = this.#waits.get(name);
+    if (known && known.run === run) return !known.isOver;
+    const wait = { run, isOver: false };
+    this.#waits.set(name, wait);
+    timers.arm(`${name}/exit-status`, UNSURE_WAIT_MS, () => {
+      wait.isOver = true;
+      transition(() => []);
+    });
+    return true;
+  }
+
+  /** Runs a transition that may kill tasks, after telling the state machine which of them it has to spare. */
+  lookBefore(killing: Transition): void {
+    const { machine, tasks, transition } = this.#ports;
+    for (const task of tasks.values()) if (task.hasUnreportedExit) machine.expectExit(task.name);
+    transition(killing);
+  }
+}
