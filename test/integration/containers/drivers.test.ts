@@ -269,6 +269,26 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     },
   );
 
+  test("the process of a container stays in sight while the daemon is away", async ({ onTestFinished }) => {
+    const daemon = await ContainerDaemon.start("docker");
+    onTestFinished(() => daemon.stop());
+    using rig = new DriverRig(daemon);
+    const task = await rig.task("until [ -e /local/go ]; do sleep 0.1; done").start();
+    const { runId, taskDirectory } = task.request;
+    const processes = rig.driver.processesOf?.(runId);
+    assert(processes);
+    await daemon.kill("SIGTERM");
+    expect(await rig.driver.confirm?.(runId)).toMatchObject({ failure: { code: "unavailable" } });
+    expect.soft(rig.driver.processesOf?.(runId)).toEqual(processes);
+    rig.restart(daemon);
+    await task.recoverWith(rig.driver);
+    expect([rig.driver.processesOf?.(runId), rig.driver.exitTimeMs?.(runId)]).toEqual([processes, undefined]);
+    writeFileSync(join(taskDirectory, "local/go"), "");
+    await until("the driver sees the exit", () => rig.driver.exitTimeMs?.(runId));
+    await daemon.resume();
+    expect(await task.ended()).toMatchObject({ code: 0 });
+  });
+
   test("output is not written to a device that a task has put in the place of its log", async () => {
     using rig = new DriverRig(daemonOf("docker"));
     const task = rig.task("cd /alloc/logs; until [ -e main.stdout.0 ]; do sleep 0.1; done; mknod main.stdout.1 c 1 3");

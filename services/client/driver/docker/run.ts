@@ -8,6 +8,7 @@ import {
   bootId,
   hasExited,
   identify,
+  isSame,
   type ProcessIdentity,
   type ProcessSet,
   processStat,
@@ -43,7 +44,7 @@ export class ContainerRun {
   /** Aborts together with `#detached`, and also when the container has exited. */
   readonly #following = new AbortController();
   #record: RunRecord;
-  /** The main process of the container, if this agent can see it and the daemon is there to report its exit. */
+  /** The main process of the container, if this agent can see it. Nothing else shows an exit while the daemon is away. */
   #process: ProcessIdentity | undefined;
   #owesKill = false;
 
@@ -71,7 +72,9 @@ export class ContainerRun {
    * undefined if the daemon did not answer.
    */
   async watch(seen: Inspected | undefined): Promise<void> {
-    this.#process = seen && mainProcessOf(seen);
+    const { containerId, process: recorded } = this.#record;
+    const pid = seen ? seen.State.Pid : recorded && isSame(recorded) ? recorded.pid : undefined;
+    this.#process = pid === undefined ? undefined : mainProcessOf(containerId, pid);
     if (seen?.State.Running)
       this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });
     if (seen === undefined || seen.State.Health?.Status) void this.#watchHealth();
@@ -154,7 +157,7 @@ export class ContainerRun {
       const seen = await daemon.inspect(containerId);
       if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value, this.#owesKill);
       if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
-      this.#process = seen.ok ? mainProcessOf(seen.value) : undefined;
+      if (seen.ok) this.#process = mainProcessOf(containerId, seen.value.State.Pid) ?? this.#process;
       await daemon.pause(RETRY_MS, signal);
     }
     return undefined;
@@ -227,7 +230,7 @@ export function isAlive({ State: state }: Inspected): boolean {
  * The daemon may run on another machine or in another pid namespace, where its pids mean other processes. A process
  * therefore counts only if its control group names the container.
  */
-function mainProcessOf({ Id: id, State: { Pid: pid } }: Inspected): ProcessIdentity | undefined {
+function mainProcessOf(id: string, pid: number): ProcessIdentity | undefined {
   try {
     return readFileSync(`/proc/${pid}/cgroup`, "utf8").includes(id) ? identify(pid) : undefined;
   } catch {
