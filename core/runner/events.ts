@@ -15,10 +15,12 @@ export interface Exit {
   readonly unknownCause?: string | undefined;
   /** Whether the process ended because the machine was restarted, which is not a failure of the task. */
   readonly isReboot?: boolean | undefined;
+  /** Whether somebody other than the agent told the process to stop, so that the code 0 does not mean finished work. */
+  readonly isInterrupted?: boolean | undefined;
 }
 
 export function isSuccess(exit: Exit): boolean {
-  return exit.code === 0 && exit.signal === 0 && exit.unknownCause === undefined;
+  return exit.code === 0 && exit.signal === 0 && exit.unknownCause === undefined && !exit.isInterrupted;
 }
 
 /** An event that has not been given its time yet. */

@@ -34,8 +34,8 @@ function resumedInDelay(of: "group" | "task", marks: Partial<TaskSnapshot> = {})
   return machine;
 }
 
-function isFinishedAfterExit(machine: AllocMachine): boolean {
-  machine.step("main", { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } }, 2);
+function isFinishedAfterExit(machine: AllocMachine, isInterrupted = false): boolean {
+  machine.step("main", { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false, isInterrupted } }, 2);
   const group = sampleGroup({ tasks: [sampleTask({ name: "main" })] });
   return hasFinishedWork({ job: sampleJob({ type: "batch" }), group }, machine.taskStates());
 }
@@ -64,4 +64,21 @@ test("work that is stopped while it starts, and that ends before its start is re
   machine.resume(2);
   machine.stop(false, 2);
   expect(isFinishedAfterExit(machine)).toBe(true);
+});
+
+test.each(["group", "task"] as const)("work that somebody else stops in the delay of its %s is not done", (of) => {
+  expect(isFinishedAfterExit(resumedInDelay(of), true)).toBe(false);
+});
+
+test.each([
+  [0, "dead", true],
+  [1, "preparing", false],
+])("work that somebody else stops follows a restart policy with %i attempts", (attempts, phase, failed) => {
+  const spec = { ...main, restart: { ...main.restart, attempts } };
+  const machine = new AllocMachine([spec], { shutdownDelayNs: 0, maxRunDurationNs: 0 }, new Prng(1), 1);
+  machine.begin(1);
+  machine.step("main", { kind: "prepared" }, 1);
+  machine.step("main", { kind: "started", run: 1 }, 1);
+  expect(isFinishedAfterExit(machine, true)).toBe(false);
+  expect(machine.task("main")).toMatchObject({ phase, state: { failed } });
 });

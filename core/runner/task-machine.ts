@@ -337,7 +337,7 @@ export class TaskMachine {
     this.#disarm("kill", "shutdown-delay");
     this.#do({ kind: "release", run: this.#run });
     this.#emit(events.terminated(exit), nowMs);
-    if (this.#isEnding) return this.#killedAndDead(nowMs);
+    if (this.#isEnding) return this.#killedAndDead(wasSignaled || exit.isInterrupted === true, nowMs);
     const hasFinished = !wasSignaled && isSuccess(exit) && !this.#spec.restart.onSuccess;
     if (this.#phase !== "running" && !hasFinished) return this.#stoppedForPause();
     if (this.#isRestartAsked) return this.#restartAsAsked(nowMs);
@@ -346,9 +346,9 @@ export class TaskMachine {
     this.#ended(isSuccess(exit) ? "success" : "failure", nowMs);
   }
 
-  #killedAndDead(nowMs: number): void {
-    // A restart or `agent stop-tasks` may have signaled the task although its shutdown delay has not passed.
-    if (this.#phase === "killing" || this.#isRestartAsked) this.#emit(events.killed(), nowMs);
+  #killedAndDead(wasSignaled: boolean, nowMs: number): void {
+    // A restart, `agent stop-tasks` or a daemon may have signaled the task although its shutdown delay has not passed.
+    if (wasSignaled) this.#emit(events.killed(), nowMs);
     this.#die(false, nowMs);
   }
 
