@@ -59,12 +59,12 @@ export class ContainerDaemon {
     return rootComponents(DAEMONS[kind], BUSYBOX);
   }
 
-  static async start(kind: Kind): Promise<ContainerDaemon> {
+  static async start(kind: Kind, options = { liveRestore: true }): Promise<ContainerDaemon> {
     const [unique] = (await freeTcpPorts(1)) as [number];
     const daemon = new ContainerDaemon(kind, unique);
     try {
       await daemon.#prepare();
-      await daemon.resume();
+      await daemon.resume(options);
       await daemon.importImage(BUSYBOX_IMAGE);
       return daemon;
     } catch (error) {

@@ -279,7 +279,7 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     assert(processes);
     await daemon.kill("SIGTERM");
     expect(await rig.driver.confirm?.(runId)).toMatchObject({ failure: { code: "unavailable" } });
-    expect.soft(rig.driver.processesOf?.(runId)).toEqual(processes);
+    expect(rig.driver.processesOf?.(runId)).toEqual(processes);
     rig.restart(daemon);
     await task.recoverWith(rig.driver);
     expect([rig.driver.processesOf?.(runId), rig.driver.exitTimeMs?.(runId)]).toEqual([processes, undefined]);
@@ -287,6 +287,45 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     await until("the driver sees the exit", () => rig.driver.exitTimeMs?.(runId));
     await daemon.resume();
     expect(await task.ended()).toMatchObject({ code: 0 });
+  });
+
+  const OBEDIENT = "trap 'exit 0' TERM; trap 'echo hup' HUP; echo up; until [ -e /local/go ]; do sleep 0.1; done";
+  const startObedient = async (rig: DriverRig) => {
+    const task = await rig.task(OBEDIENT).start();
+    await until("the traps are set", () => task.log("stdout") === "up\n");
+    return task;
+  };
+
+  test("a shutdown of the daemon interrupts a task, even if the agent restarts too", async ({ onTestFinished }) => {
+    const daemon = await ContainerDaemon.start("docker", { liveRestore: false });
+    onTestFinished(() => daemon.stop());
+    using rig = new DriverRig(daemon);
+    const task = await startObedient(rig);
+    await daemon.kill("SIGTERM");
+    rig.restart(daemon);
+    await daemon.resume();
+    await task.recoverWith(rig.driver);
+    expect(await task.ended()).toMatchObject({ code: 0, isInterrupted: true });
+  });
+
+  test.each(["runs", "is down"])("`docker stop` interrupts a task while its agent %s", async (agent) => {
+    const daemon = daemonOf("docker");
+    using rig = new DriverRig(daemon);
+    const task = await startObedient(rig);
+    if (agent === "is down") rig.restart(daemon);
+    await daemon.command("stop", ...(await daemon.containers(task.request.allocId)));
+    if (agent === "is down") await task.recoverWith(rig.driver);
+    expect(await task.ended()).toMatchObject({ code: 0, isInterrupted: true });
+  });
+
+  test("signals do not interrupt a task that finishes its work", async () => {
+    const daemon = daemonOf("docker");
+    using rig = new DriverRig(daemon);
+    const task = await startObedient(rig);
+    await daemon.command("kill", "--signal=HUP", ...(await daemon.containers(task.request.allocId)));
+    orThrow(await rig.driver.signal(task.request.runId, "SIGTERM"));
+    const { code, isInterrupted } = await task.ended();
+    expect([code, isInterrupted]).toEqual([0, undefined]);
   });
 
   test("output is not written to a device that a task has put in the place of its log", async () => {

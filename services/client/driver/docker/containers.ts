@@ -255,7 +255,8 @@ export class Containers {
   ): Promise<void> {
     if (this.#setup.context.closed.aborted) return;
     const save = (changed: RunRecord): Result<void> => this.#records.write("run", runId, changed);
-    const run = new ContainerRun(record, { daemon: this.#daemon, watcher, save });
+    const reportsStops = this.#setup.name === "docker";
+    const run = new ContainerRun(record, { daemon: this.#daemon, watcher, save, reportsStops });
     this.#runs.get(runId)?.detach();
     this.#runs.set(runId, run);
     this.#setup.context.supervisor.outsideRuns.set(runId, {

@@ -24,6 +24,8 @@ export interface RunRecord {
   readonly prefersIpv6: boolean;
   readonly ip?: string | undefined;
   readonly process?: ProcessIdentity | undefined;
+  /** Whether somebody else has stopped the container. The daemon forgets that when it restarts. */
+  readonly isStopped?: boolean;
   readonly stdout?: LogMark;
   readonly stderr?: LogMark;
 }

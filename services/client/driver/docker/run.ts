@@ -19,6 +19,7 @@ import { execIn, killAllInside } from "./exec.ts";
 import { framedMessages, terminalMessages } from "./frames.ts";
 import { hasLoggedOomKill } from "./kernel-log.ts";
 import { LogCopy } from "./log-copy.ts";
+import { OutsideStops } from "./outside-stops.ts";
 import type { RunRecord } from "./records.ts";
 
 const RETRY_MS = 1_000;
@@ -26,6 +27,8 @@ const CONFIRM_MS = 10_000;
 const HEALTH_EVERY_MS = 5_000;
 const HEALTH_OUTPUT_MAX = 200;
 const EXIT_KILLED = 137;
+const INTERRUPTED =
+  "The container was stopped by its daemon or by `docker stop`, so its exit does not count as a success";
 
 type Stream = "stdout" | "stderr";
 type Inspected = Docker.ContainerInspectInfo;
@@ -34,6 +37,8 @@ export interface RunParts {
   readonly daemon: Daemon;
   readonly watcher: RunWatcher;
   readonly save: (record: RunRecord) => Result<void>;
+  /** Whether the daemon's events are those of dockerd, which `OutsideStops` relies on. */
+  readonly reportsStops: boolean;
 }
 
 /** Watches one container and copies its output, across any number of restarts of the daemon. */
@@ -43,6 +48,7 @@ export class ContainerRun {
   readonly #detached = new AbortController();
   /** Aborts together with `#detached`, and also when the container has exited. */
   readonly #following = new AbortController();
+  readonly #stops: OutsideStops | undefined;
   #record: RunRecord;
   /** The main process of the container, if this agent can see it. Nothing else shows an exit while the daemon is away. */
   #process: ProcessIdentity | undefined;
@@ -51,6 +57,9 @@ export class ContainerRun {
   constructor(record: RunRecord, parts: RunParts) {
     this.#record = record;
     this.#parts = parts;
+    const changed = (isStopped: boolean): void => void this.#save({ isStopped });
+    if (parts.reportsStops)
+      this.#stops = new OutsideStops(parts.daemon, record.containerId, record.isStopped === true, changed);
   }
 
   get address(): TaskAddress | undefined {
@@ -80,6 +89,7 @@ export class ContainerRun {
     if (seen === undefined || seen.State.Health?.Status) void this.#watchHealth();
     const streams: Stream[] = this.#record.logs.disabled ? [] : ["stdout", "stderr"];
     const copies = streams.map((stream) => this.#keepCopying(stream));
+    void this.#stops?.follow(this.#following.signal);
     const exit = await this.#awaitExit();
     this.#following.abort();
     await Promise.all(copies);
@@ -106,8 +116,10 @@ export class ContainerRun {
     if (signal === "SIGKILL" && !this.#owesKill) this.#killRest().catch(() => undefined);
     // The runner sends SIGKILL only once, so remember it. If the daemon is down now, `#awaitExit` sends it again.
     this.#owesKill ||= signal === "SIGKILL";
+    this.#stops?.countOwnSignals(1);
     const sent = await this.#parts.daemon.kill(this.#record.containerId, signal);
     if (sent.ok) return ok(undefined);
+    this.#stops?.countOwnSignals(-1);
     return sent.failure.code === "conflict" ? err("not_found", "the container has ended") : sent;
   }
 
@@ -155,12 +167,19 @@ export class ContainerRun {
       await waiting.then((answer) => answer.toArray()).catch(() => undefined);
       if (signal.aborted) break;
       const seen = await daemon.inspect(containerId);
-      if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value, this.#owesKill);
+      if (seen.ok && !isAlive(seen.value)) return this.#markIfInterrupted(await exitOf(seen.value, this.#owesKill));
       if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
       if (seen.ok) this.#process = mainProcessOf(containerId, seen.value.State.Pid) ?? this.#process;
       await daemon.pause(RETRY_MS, signal);
     }
     return undefined;
+  }
+
+  async #markIfInterrupted(exit: Exit): Promise<Exit> {
+    const { signal } = this.#detached;
+    if (exit.code !== 0 || !(await this.#stops?.wasStopped(signal)) || signal.aborted) return exit;
+    this.#parts.watcher.noticed(INTERRUPTED);
+    return { ...exit, isInterrupted: true };
   }
 
   /**
