@@ -12,7 +12,7 @@ import { PluginRun, runRecords } from "./run.ts";
 
 const GONE = err("unavailable", "the plugin has ended");
 
-/** A run whose plugin answers as the test says, and restarts at once after a crash. Its tasks never end. */
+/** A run whose plugin answers as the test says, and restarts at once after a crash. */
 class World {
   readonly time = new ManualTime();
   readonly calls: string[] = [];
@@ -20,6 +20,8 @@ class World {
   readonly events: string[] = [];
   readonly run: PluginRun;
   recover: () => Promise<Result<unknown>> = async () => ok({});
+  healthAnswerMs = 0;
+  readonly finished = new AbortController();
   #process = new AbortController();
   readonly #plugin = {
     channel: this.#connect(),
@@ -47,10 +49,17 @@ class World {
     const call = async ({ name }: { name: string }, _: unknown, { signal = closed } = {}): Promise<Result<unknown>> => {
       this.calls.push(name);
       if (name !== "WaitTask") return name === "RecoverTask" ? this.recover() : ok({});
-      await sleep(this.time, Infinity, AbortSignal.any([closed, signal]));
+      await sleep(this.time, Infinity, AbortSignal.any([closed, signal, this.finished.signal]));
+      if (this.finished.signal.aborted) return ok({ err: "" });
       return closed.aborted ? GONE : err("cancelled", "Cancelled on client");
     };
-    return { closed, call, isHealthy: async () => !closed.aborted };
+    return { closed, call, isHealthy: () => sleep(this.time, this.healthAnswerMs).then(() => !closed.aborted) };
+  }
+
+  async confirm(): Promise<Result<void>> {
+    const confirmed = this.run.confirm();
+    await this.time.pass(400);
+    return confirmed;
   }
 }
 
@@ -101,14 +110,27 @@ test("a task is confirmed only when a new process of the plugin has had time to 
   const world = new World();
   void world.run.follow();
   await world.time.pass(5_000);
-  expect(await world.run.confirm()).toEqual(ok(undefined));
+  expect(await world.confirm()).toEqual(ok(undefined));
   world.crash();
-  for (let step = 0; step < 3; step++) {
-    expect(await world.run.confirm()).toMatchObject({ failure: { code: "unavailable" } });
-    await world.time.pass(400);
-  }
+  for (let step = 0; step < 3; step++)
+    expect(await world.confirm()).toMatchObject({ failure: { code: "unavailable" } });
   await world.time.pass(1_000);
-  expect(await world.run.confirm()).toEqual(ok(undefined));
+  expect(await world.confirm()).toEqual(ok(undefined));
+});
+
+test.each([
+  [0, 100],
+  [3_000, 3_800],
+])("a task is not confirmed if the health check takes %i ms and its exit follows at %i ms", async (healthMs, exitMs) => {
+  const world = new World();
+  void world.run.follow();
+  await world.time.pass(5_000);
+  world.healthAnswerMs = healthMs;
+  const confirmed = world.run.confirm();
+  await world.time.pass(exitMs);
+  world.finished.abort();
+  await world.time.pass(1_000);
+  expect(await confirmed).toMatchObject({ failure: { code: "not_found" } });
 });
 
 test("a flood of events is counted instead of passed on", async () => {

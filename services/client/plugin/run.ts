@@ -5,7 +5,7 @@ import type { Exit } from "#core/runner";
 import { removeCgroup } from "#client/cgroup";
 import type { RunWatcher, TaskAddress } from "#client/driver/contract";
 import { bootId } from "#client/process";
-import { sleep, timeLimit } from "#client/waiting";
+import { sleep, timeLimit, untilAborted } from "#client/waiting";
 import {
   Driver,
   StartTaskResponse_Result as StartOutcome,
@@ -24,8 +24,10 @@ const RETRY_LONGEST_MS = 30_000;
 const DESTROY_MS = 60_000;
 /** The time that a plugin has to report the exit of a task, after it should have killed the task. */
 const KILLED_MS = 60_000;
-/** The time that a new process of the plugin has to report an exit that has happened in its absence. */
+/** The time that a new or stalled process of the plugin has to report an exit that has happened in its absence. */
 const CATCH_UP_MS = 1_000;
+/** The time by which the report of an exit may trail a prompt health check. Plugins answer their calls in any order. */
+const TRAIL_MS = 250;
 /** Each event of a task is written to the disk and sent to the servers. */
 const EVENT_RATE = { countMax: 10, periodMs: 10_000 };
 
@@ -123,10 +125,25 @@ export class PluginRun {
 
   /** Finds out whether the task still runs. See `Driver.confirm`. */
   async confirm(): Promise<Result<void>> {
-    const isHealthy = this.#channel?.closed.aborted === false && (await this.#channel.isHealthy());
+    const isHealthy = this.#channel !== undefined && (await this.#hearOut(this.#channel));
     if (this.#record.exit) return err("not_found", "the task has ended");
     if (!isHealthy) return err("unavailable", "the plugin has ended or does not answer");
     return this.#isCatchingUp ? err("unavailable", "the plugin is still taking over the task") : ok(undefined);
+  }
+
+  /** Returns whether the plugin is healthy, after it has had time to report an exit that has already happened. */
+  async #hearOut(channel: Channel): Promise<boolean> {
+    const { timers } = this.#host.plugin.context;
+    let patienceMs = TRAIL_MS;
+    const slow = timers.after(TRAIL_MS, () => (patienceMs = CATCH_UP_MS));
+    const isHealthy = !channel.closed.aborted && (await channel.isHealthy());
+    slow.cancel();
+    if (!isHealthy) return false;
+    const over = new AbortController();
+    const limit = timeLimit(timers, patienceMs, () => over.abort());
+    await untilAborted(AbortSignal.any([over.signal, this.#ended.signal, channel.closed]));
+    limit.cancel();
+    return !channel.closed.aborted;
   }
 
   /** Asks the plugin to end the task. The request is repeated for each new process of the plugin. */
