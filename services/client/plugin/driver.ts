@@ -8,6 +8,7 @@ import {
   type DriverFingerprint,
   type ExecRequest,
   type ExecSession,
+  type ExitTime,
   type LaunchRequest,
   type RunWatcher,
   startFailed,
@@ -185,6 +186,11 @@ export class PluginDriver implements Driver, PluginRole {
     const run = this.#runs.get(runId)?.run;
     run?.stop(signal, timeoutMs);
     return Promise.resolve(run ? ok(undefined) : noRun(runId));
+  }
+
+  /** An exit is known well before it is reported, because the task is removed first. */
+  exitTimeMs(runId: string): ExitTime | undefined {
+    return this.#runs.get(runId)?.run.record.exit ? "unknown" : undefined;
   }
 
   confirm(runId: string): Promise<Result<void>> {

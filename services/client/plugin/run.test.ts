@@ -121,17 +121,20 @@ test("a task is confirmed only when a new process of the plugin has had time to 
 test.each([
   [0, 100],
   [3_000, 3_800],
-])("a task is not confirmed if the health check takes %i ms and its exit follows at %i ms", async (healthMs, exitMs) => {
-  const world = new World();
-  void world.run.follow();
-  await world.time.pass(5_000);
-  world.healthAnswerMs = healthMs;
-  const confirmed = world.run.confirm();
-  await world.time.pass(exitMs);
-  world.finished.abort();
-  await world.time.pass(1_000);
-  expect(await confirmed).toMatchObject({ failure: { code: "not_found" } });
-});
+])(
+  "a task is not confirmed if the health check takes %i ms and its exit follows at %i ms",
+  async (healthMs, exitMs) => {
+    const world = new World();
+    void world.run.follow();
+    await world.time.pass(5_000);
+    world.healthAnswerMs = healthMs;
+    const confirmed = world.run.confirm();
+    await world.time.pass(exitMs);
+    world.finished.abort();
+    await world.time.pass(1_000);
+    expect(await confirmed).toMatchObject({ failure: { code: "not_found" } });
+  },
+);
 
 test("a flood of events is counted instead of passed on", async () => {
   const { run, time, events } = new World();

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type Logger, orThrow, type Timers } from "#core/base";
@@ -80,6 +80,11 @@ test.skipIf(!hasGo())(
     const pidFile = join(node.folder, "main/pid");
     await until("the task runs", () => existsSync(pidFile));
     const task = identify(Number(readFileSync(pidFile, "utf8")))!;
+
+    const brief = { ...requestIn(mkdtempSync(join(node.folder, "brief-"))), runId: "run-2", allocId: "b" };
+    await new Promise((exited) => void driver.start({ ...brief, config: { script: "true" } }, { ...watcher, exited }));
+    expect([driver.exitTimeMs?.(brief.runId), driver.exitTimeMs?.("run-1")]).toEqual(["unknown", undefined]);
+    await driver.release(brief.runId);
 
     speed = 500;
     process.kill(node.processesOf("shell")[0]!.pid, "SIGSTOP");
