@@ -182,9 +182,13 @@ export class AllocMachine {
     return this.#turn(nowMs, () => this.#collect(name, this.#named(name).recovered(nowMs)));
   }
 
-  /** Notes that a task has exited, and that its exit status will follow. */
+  /** Notes that a task has exited or may have. Either its exit status or a call of `stillRuns` must follow. */
   expectExit(name: string): void {
     this.#unconfirmedRuns.set(name, this.#named(name).run);
+  }
+
+  stillRuns(name: string, nowMs: number): readonly AllocEffect[] {
+    return this.#turn(nowMs, () => void this.#unconfirmedRuns.delete(name));
   }
 
   step(name: string, input: TaskInput, nowMs: number): readonly AllocEffect[] {

@@ -3,7 +3,7 @@ import { type EventDraft, events } from "#core/runner";
 import type { Driver } from "#client/driver/contract";
 import { sleep } from "#client/waiting";
 
-const ASK_EVERY_MS = 1_000;
+export const ASK_EVERY_MS = 1_000;
 
 interface Patience {
   readonly timers: Timers;

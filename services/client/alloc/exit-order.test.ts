@@ -189,3 +189,24 @@ test("a failure waits only a minute for an exit status from an absent driver", a
   await time.pass(60_000);
   expect(runner.report.taskStates["other"]?.failed).toBe(true);
 });
+
+test("a stop spares work whose exit only its driver can find out", async () => {
+  const { runner, time, driver, main } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(AWAY);
+  runner.update({ ...runner.allocation, clientStatus: "lost", desiredStatus: "stop" });
+  await time.pass(5_000);
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test.each([
+  ["finds the task running", ok(undefined), 0],
+  ["has been away for a minute", AWAY, 60_000],
+  ["has not reported the exit for a minute", err("not_found", "the task has ended"), 60_000],
+])("a stop goes ahead when the driver %s", async (_, answer, waitMs) => {
+  const { runner, time, driver } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(answer);
+  runner.stop(false);
+  await time.pass(waitMs);
+  expect(runner.report.taskStates["main"]?.events?.at(-1)?.type).toBe("Killing");
+});

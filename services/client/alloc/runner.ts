@@ -101,8 +101,8 @@ export class AllocRunner {
     });
     this.#hooks = parts.hooks;
     this.#tasks = this.#createTasks();
-    const transition = this.#transition.bind(this);
-    this.#exits = new UnreportedExits({ machine: this.#machine, tasks: this.#tasks, timers: this.#timers, transition });
+    const ports = { clock: environment.clock, timers: this.#timers, transition: this.#transition.bind(this) };
+    this.#exits = new UnreportedExits({ ...ports, machine: this.#machine, tasks: this.#tasks });
   }
 
   static create(

@@ -1,9 +1,9 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
-import { type AllocRow, hasGo, until } from "#test/support";
+import { type AllocRow, eventLines, hasGo, until } from "#test/support";
 import { PluginNode } from "./plugin-node.ts";
 
 const withGo = test.skipIf(!hasGo());
@@ -34,6 +34,25 @@ withGo("a task survives a plugin that crashes again before its first fingerprint
   await until("the plugin has crashed", () => node.agent.output.includes("it exited with code 2"));
   expect(await node.command("alloc", "exec", alloc.ID, "echo", "alive")).toEqual({ code: 0, out: "alive\n" });
   expect(isSame(task)).toBe(true);
+});
+
+withGo("work that finishes while its plugin is paused is neither restarted nor stopped", async () => {
+  const task = { Driver: "shell", Config: { script: SILENT } };
+  const allocs = await Promise.all([node.run("restarted", task), node.run("stopped", task)]);
+  const processes = await Promise.all(allocs.map(processOf));
+  const { pid } = node.processesOf("shell")[0]!;
+  process.kill(pid, "SIGSTOP");
+  for (const alloc of allocs) rmSync(node.pathIn(alloc, "main/pid"));
+  await until("the work is done", () => !processes.some(isSame));
+  await node.agent.call("/v1/job/stopped", undefined, "DELETE");
+  await until("the stop is decided", async () => {
+    const [row] = await node.agent.call<AllocRow[]>("/v1/job/stopped/allocations");
+    return row?.DesiredStatus === "stop";
+  });
+  await node.agent.call(`/v1/client/allocation/${allocs[0].ID}/restart`, { TaskName: "main" });
+  process.kill(pid, "SIGCONT");
+  for (const job of ["stopped", "restarted"])
+    expect(eventLines(await node.allocation(job, "complete")).join("\n")).not.toMatch(/Killing|Restart/);
 });
 
 withGo("the output of a task that was taken over is still read after the supervisor has died", async () => {
