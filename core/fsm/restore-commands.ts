@@ -10,6 +10,9 @@ export const restoreCommandTypes = {
   restorePart: { number: 260, payload: struct("RestorePart", partFields) },
   restoreFinish: { number: 261, payload: struct("RestoreFinish", uploadFields) },
   restoreCancel: { number: 262, payload: struct("RestoreCancel", uploadFields) },
-  /** Like `restoreFinish`, but the locks of the replaced state stay in force. Version 0.1.0 does not know this type. */
-  restoreFinishWithLocks: { number: 450, payload: struct("RestoreFinishWithLocks", uploadFields) },
+  /**
+   * Like `restoreFinish`, but it keeps what the replaced state knows about the world outside. Version 0.1.0 does not know
+   * this type.
+   */
+  restoreFinishCarryingOver: { number: 450, payload: struct("RestoreFinishCarryingOver", uploadFields) },
 } as const;

@@ -1,6 +1,7 @@
 import { err, FailureError, ok, type Result } from "#core/base";
 import type { SharingState } from "#core/model";
 import { noRestoration, type Restoration, RowTable, Store } from "#core/store";
+import { carryOver } from "./carry-over.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { Part, Upload } from "./restore-commands.ts";
 import { SnapshotReader } from "./snapshot.ts";
@@ -8,7 +9,7 @@ import { SnapshotReader } from "./snapshot.ts";
 export const restoreRules = {
   restorePart: addPart,
   restoreFinish: finish,
-  restoreFinishWithLocks: finishWithLocks,
+  restoreFinishCarryingOver: finishCarryingOver,
   restoreCancel: cancel,
 };
 
@@ -56,16 +57,9 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
   return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;
 }
 
-/** A holder relies on its lock until the TTL has passed, so a restore must not free the lock for others. */
-function finishWithLocks(applying: Applying, upload: Upload): Result<Outcome> {
+function finishCarryingOver(applying: Applying, upload: Upload): Result<Outcome> {
   const finished = finish(applying, upload);
-  const restored = finished.ok ? finished.value.restored : undefined;
-  if (!restored) return finished;
-  for (const held of applying.store.variables.locked()) {
-    if (held.namespace !== "default" && restored.namespaces.get(held.namespace) === undefined) continue;
-    const saved = restored.variables.get(held.namespace, held.path) ?? { ...held, encrypted: null };
-    restored.variables.putSilently({ ...saved, lock: held.lock, modifyIndex: restored.lastIndex });
-  }
+  if (finished.ok && finished.value.restored) carryOver(applying.store, finished.value.restored);
   return finished;
 }
 

@@ -185,10 +185,10 @@ export class Backups {
   }
 
   /** The newer type of entry rules out going back to version 0.1.0, so it is used only if it makes a difference. */
-  get #finishName(): "restoreFinish" | "restoreFinishWithLocks" {
+  get #finishName(): "restoreFinish" | "restoreFinishCarryingOver" {
     const { store, hasOlderServers } = this.#ports.consensus;
     const [locked] = store.variables.locked();
-    return locked && !hasOlderServers ? "restoreFinishWithLocks" : "restoreFinish";
+    return locked && !hasOlderServers ? "restoreFinishCarryingOver" : "restoreFinish";
   }
 
   #cancel(uploadId: string): void {
