@@ -19,7 +19,7 @@ export function isBuiltInPool(name: string): boolean {
 }
 
 /** Creates the built-in pools, and the pool of a node that registers, unless they exist. */
-export function ensurePools({ store, index }: Applying, ...names: readonly string[]): void {
+export function ensurePools({ store, index }: Pick<Applying, "store" | "index">, ...names: readonly string[]): void {
   for (const name of new Set([...builtInPools.keys(), ...names])) {
     if (store.nodePools.get(name)) continue;
     const description = builtInPools.get(name) ?? "";

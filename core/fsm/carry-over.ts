@@ -1,8 +1,34 @@
 /** A restore takes the state back, but not the world outside. What the replaced state knows about that world stays true. */
-import type { Store } from "#core/store";
+import { type CsiClaim, isSilent, type StoredCsiVolume } from "#core/model";
+import { csiClaimKey, type Store } from "#core/store";
+import { ensurePools } from "./apply-pools.ts";
 
-export function carryOver(replaced: Store, restored: Store): void {
+interface Switch {
+  readonly replaced: Store;
+  readonly restored: Store;
+  readonly timeMs: number;
+}
+
+/** The facts about a snapshot that decide how its restore ends. The leader keeps them instead of the whole state. */
+export interface OutsideFacts {
+  readonly claimKeys: ReadonlySet<string>;
+}
+
+export function outsideFactsOf({ csi }: Store): OutsideFacts {
+  return { claimKeys: new Set(Array.from(csi.claims.values(), csiClaimKey)) };
+}
+
+/** The newer type of entry rules out going back to version 0.1.0, so it is used only if it makes a difference. */
+export function restoreFinishName(current: Store, saved: OutsideFacts): "restoreFinish" | "restoreFinishCarryingOver" {
+  const [locked] = current.variables.locked();
+  const differs = locked !== undefined || newerClaims(current, saved).length > 0;
+  return differs ? "restoreFinishCarryingOver" : "restoreFinish";
+}
+
+export function carryOver(replaced: Store, restored: Store, timeMs: number): void {
+  const saved = outsideFactsOf(restored);
   carryLocks(replaced, restored);
+  for (const claim of newerClaims(replaced, saved)) carryClaim({ replaced, restored, timeMs }, claim);
 }
 
 /** A holder relies on its lock until the TTL has passed, so a restore must not free the lock for others. */
@@ -12,6 +38,58 @@ function carryLocks(replaced: Store, restored: Store): void {
     const saved = restored.variables.get(held.namespace, held.path) ?? { ...held, encrypted: null };
     restored.variables.putSilently({ ...saved, lock: held.lock, modifyIndex: restored.lastIndex });
   }
+}
+
+function newerClaims({ csi }: Store, { claimKeys }: OutsideFacts): CsiClaim[] {
+  return [...csi.claims.values()].filter((claim) => !claimKeys.has(csiClaimKey(claim)));
+}
+
+/**
+ * A claim stands for a mount and an attachment, which exist until the leader has undone them. The claims of the snapshot
+ * stay too, because the replaced state may never have known them, and releasing a claim twice does no harm.
+ */
+function carryClaim(states: Switch, claim: CsiClaim): void {
+  const current = states.replaced.csi.get(claim.namespace, claim.volumeId);
+  const volume = current && restoredVolume(states, current);
+  if (!volume) return;
+  states.restored.csi.putClaim({ ...claim, namespace: volume.namespace, volumeId: volume.id });
+  carryNode(states, claim.nodeId);
+}
+
+/** Finds the restored volume with the same storage, whatever its id is. A missing one is added if its id is free. */
+function restoredVolume(states: Switch, current: StoredCsiVolume): StoredCsiVolume | undefined {
+  const { restored } = states;
+  const saved = restored.csi.withExternalId(current.pluginId, current.externalId);
+  if (saved) return saved;
+  const namesake = restored.csi.get(current.namespace, current.id);
+  if (!hasNamespace(restored, current.namespace) || (namesake && namesake.operation === "")) return undefined;
+  if (namesake) restored.csi.delete(namesake);
+  const volume = { ...current, modifyIndex: restored.lastIndex };
+  restored.csi.put(volume);
+  carryRootKey(states, volume);
+  return volume;
+}
+
+/**
+ * The leader frees the claims of a missing or silent node without asking it, although this one may be writing. As an
+ * initializing node, it gets the usual time for a heartbeat, which then also brings its system jobs back.
+ */
+function carryNode({ replaced, restored }: Switch, nodeId: string): void {
+  const [current, saved] = [replaced.nodes.get(nodeId), restored.nodes.get(nodeId)];
+  if (!current || (saved && (!isSilent(saved.status) || isSilent(current.status)))) return;
+  const index = restored.lastIndex;
+  const node = saved ?? { ...current, identitySigningKeyId: restored.rootKeys.active?.keyId ?? "" };
+  restored.putNode({ ...node, status: isSilent(current.status) ? "down" : "initializing", modifyIndex: index });
+  ensurePools({ store: restored, index }, node.nodePool);
+}
+
+/** Keeps carried data readable if its root key is newer than the snapshot. The key encrypts and signs nothing new. */
+function carryRootKey({ replaced, restored, timeMs }: Switch, { encrypted }: Pick<StoredCsiVolume, "encrypted">): void {
+  const key = encrypted && replaced.rootKeys.get(encrypted.keyId);
+  if (!key || restored.rootKeys.get(key.keyId)) return;
+  const index = restored.lastIndex;
+  const retirement = { state: "inactive", retireTimeMs: timeMs, retireIndex: 0, signsFromIndex: index } as const;
+  restored.rootKeys.put({ ...key, ...retirement, modifyIndex: index });
 }
 
 function hasNamespace({ namespaces }: Store, name: string): boolean {

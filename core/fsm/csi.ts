@@ -108,11 +108,18 @@ function putClaim({ store }: Applying, claim: CsiClaim): Result<Outcome> {
   if (!store.csi.claims.get(csiClaimKey(claim))) {
     if (store.csi.get(namespace, volumeId)?.operation !== "") return unknownCsiVolume(volumeId);
     if (!isLive(store, allocId)) return err("invalid", `allocation ${shortId(allocId)} is no longer supposed to run`);
-    const rival = store.csi.claimsOn(namespace, volumeId).find((other) => areRivalClaims(claim, other));
-    if (rival) return err("conflict", `it is claimed by ${claimHolderText(store, rival)}`);
+    const refusal = refuseRivalledClaim(store, claim);
+    if (refusal) return refusal;
   }
   store.csi.putClaim(claim);
   return ok({});
+}
+
+export function refuseRivalledClaim(store: Store, claim: CsiClaim): Result<never> | undefined {
+  const rival = store.csi
+    .claimsOn(claim.namespace, claim.volumeId)
+    .find((other) => other.allocId !== claim.allocId && areRivalClaims(claim, other));
+  return rival && err("conflict", `it is claimed by ${claimHolderText(store, rival)}`);
 }
 
 function isLive({ allocations }: Store, allocId: string): boolean {

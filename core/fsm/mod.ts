@@ -25,6 +25,7 @@ export {
   PlanResult,
   type StopBatch,
 } from "./commands.ts";
+export { type OutsideFacts, outsideFactsOf, restoreFinishName } from "./carry-over.ts";
 export { entryText } from "./entry-text.ts";
 export { encodeEntry } from "./entry.ts";
 export type { Outcome } from "./outcome.ts";
@@ -40,4 +41,4 @@ export {
   knownEntryTypes,
   StateMachine,
 } from "./state-machine.ts";
-export { unknownCsiVolume } from "./csi.ts";
+export { refuseRivalledClaim, unknownCsiVolume } from "./csi.ts";

@@ -59,7 +59,7 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
 
 function finishCarryingOver(applying: Applying, upload: Upload): Result<Outcome> {
   const finished = finish(applying, upload);
-  if (finished.ok && finished.value.restored) carryOver(applying.store, finished.value.restored);
+  if (finished.ok && finished.value.restored) carryOver(applying.store, finished.value.restored, applying.timeMs);
   return finished;
 }
 

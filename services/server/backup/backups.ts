@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { type Clock, err, failure, FailureError, failureOf, type Logger, ok, type Result, toBase64 } from "#core/base";
-import { persistForBackup } from "#core/fsm";
+import { type OutsideFacts, outsideFactsOf, persistForBackup, restoreFinishName } from "#core/fsm";
 import type { RootKey } from "#core/model";
 import type { Store } from "#core/store";
 import type { Consensus, Written } from "#server/consensus";
@@ -32,6 +32,11 @@ export interface BackupPorts {
   readonly nextTurn: () => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+interface Received {
+  readonly meta: ArchiveMeta;
+  readonly facts: OutsideFacts;
 }
 
 /** Saves the state of the region as an archive, and restores an uploaded archive through the log. */
@@ -88,8 +93,8 @@ export class Backups {
     this.#isRestoring = true;
     return this.#explainingErrors(async () => {
       await using state = await ScratchFile.create(this.#ports.folder);
-      const meta = this.#ports.diskRefusal() ?? (await this.#receive(upload, state, isForced));
-      return meta.ok ? await this.#replicate(state, meta.value) : meta;
+      const received = this.#ports.diskRefusal() ?? (await this.#receive(upload, state, isForced));
+      return received.ok ? await this.#replicate(state, received.value) : received;
     }).finally(() => (this.#isRestoring = false));
   }
 
@@ -127,7 +132,7 @@ export class Backups {
    * Stores the whole upload and only then verifies it, because a client that is still sending may not see an error
    * response.
    */
-  async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
+  async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<Received>> {
     await using archive = await ScratchFile.create(this.#ports.folder);
     for await (const piece of piecesOf(upload)) {
       await archive.append([piece]);
@@ -136,7 +141,8 @@ export class Backups {
     const content = await inspectArchive(archive.read(), state);
     if (!content.ok) return content;
     const { meta, store } = content.value;
-    return isForced ? ok(meta) : this.#checkUsable(meta, store);
+    const usable = isForced ? ok(meta) : await this.#checkUsable(meta, store);
+    return usable.ok ? ok({ meta, facts: outsideFactsOf(store) }) : usable;
   }
 
   async #checkUsable(meta: ArchiveMeta, store: Store): Promise<Result<ArchiveMeta>> {
@@ -165,7 +171,7 @@ export class Backups {
     return ok(meta);
   }
 
-  async #replicate(state: ScratchFile, meta: ArchiveMeta): Promise<Result<Written>> {
+  async #replicate(state: ScratchFile, { meta, facts }: Received): Promise<Result<Written>> {
     const { consensus, diskRefusal, logger } = this.#ports;
     const uploadId = randomUUID();
     let position = 0;
@@ -176,19 +182,13 @@ export class Backups {
         if (!written.ok)
           return err(written.failure.code, written.failure.message, { hint: "the state is unchanged; try again" });
       }
-      const finished = await consensus.finishRestore({ name: this.#finishName, payload: { uploadId } });
+      const name = consensus.hasOlderServers ? "restoreFinish" : restoreFinishName(consensus.store, facts);
+      const finished = await consensus.finishRestore({ name, payload: { uploadId } });
       if (finished.ok) logger.log("info", "a snapshot was restored", { id: meta.ID, created: meta.Created });
       return finished;
     } finally {
       this.#cancel(uploadId);
     }
-  }
-
-  /** The newer type of entry rules out going back to version 0.1.0, so it is used only if it makes a difference. */
-  get #finishName(): "restoreFinish" | "restoreFinishCarryingOver" {
-    const { store, hasOlderServers } = this.#ports.consensus;
-    const [locked] = store.variables.locked();
-    return locked && !hasOlderServers ? "restoreFinishCarryingOver" : "restoreFinish";
   }
 
   #cancel(uploadId: string): void {

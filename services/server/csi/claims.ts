@@ -1,5 +1,5 @@
 import { err, isUuid, messageWithHint, ok, ownMember, type Result, shortId } from "#core/base";
-import { unknownCsiVolume } from "#core/fsm";
+import { refuseRivalledClaim, unknownCsiVolume } from "#core/fsm";
 import {
   CsiClaim,
   type CsiClaimRequest,
@@ -144,7 +144,8 @@ export class CsiClaims {
   async #claim(wanted: CsiClaim, { pluginId, capacity }: CSIVolume): Promise<Result<CsiClaim>> {
     const store = this.#ports.store();
     const known = store.csi.claims.get(csiClaimKey(wanted));
-    if (known && this.#isLive(known)) return ok(known);
+    // A restore can bring back a claim whose volume has gone to another allocation since.
+    if (known && this.#isLive(known)) return refuseRivalledClaim(store, known) ?? ok(known);
     if (!this.#isLive(wanted)) return err("invalid", "the allocation is no longer supposed to run");
     const info = ownMember(store.nodes.get(wanted.nodeId)?.csiNodePlugins ?? {}, pluginId);
     if (!info?.healthy || !info.nodeInfo)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
+import { concatBytes, err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
 import { Drainer } from "#core/drain";
-import { persist, restore, stateHash } from "#core/fsm";
+import { outsideFactsOf, persist, persistForBackup, restore, restoreFinishName, stateHash } from "#core/fsm";
 import {
   type CSIControllerInfo,
   CSIInfo,
@@ -54,7 +54,7 @@ function jobWith(id: string, request: Partial<VolumeRequest> = {}, count = 1, re
 
 /** The real state machine, scheduler and CSI service, with nodes that answer as the test says. */
 class World {
-  readonly book;
+  book;
   readonly calls: string[] = [];
   readonly #time = new ManualTime();
   answer: (call: CsiCall) => Result<CsiAnswer> = () => ok(empty(CsiAnswer));
@@ -101,6 +101,20 @@ class World {
     this.changeLeader();
     await this.#time.pass(1);
     await new Promise(setImmediate);
+  }
+
+  /** Saves a snapshot. The result is a function that restores it. */
+  save(): () => void {
+    const data = concatBytes([...persistForBackup(this.book.store)]);
+    const facts = outsideFactsOf(this.book.store);
+    return () => {
+      const { book } = this;
+      const name = restoreFinishName(book.store, facts);
+      book.apply({ name: "restorePart", payload: { uploadId: "upload", position: 0, data } });
+      orThrow(book.apply({ name, payload: { uploadId: "upload" } }).outcome);
+      this.book = regionBook([], [], { ...book, store: book.machine.store });
+      this.changeLeader();
+    };
   }
 
   async register(id: string, known: Partial<CSIVolume> = {}): Promise<void> {
@@ -315,6 +329,51 @@ describe("claims", () => {
     expect(stateHash(restored)).toEqual(stateHash(world.book.store));
     expect(restored.csi.claims.size).toBe(1);
     expect(csiPluginSummary(restored, "disks")).toMatchObject({ nodesHealthy: 1, nodesExpected: 2 });
+  });
+});
+
+describe("restores", () => {
+  const stillStopping = ({ operation, claim }: CsiCall): Result<CsiAnswer> =>
+    operation === "unmount" && claim.jobId === "late" ? err("conflict", "still stopping") : ok(empty(CsiAnswer));
+
+  test("a volume that has changed hands since the snapshot is not mounted or detached while it is in use", async () => {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    const goBack = world.save();
+    expect(restoreFinishName(world.book.store, outsideFactsOf(world.book.store))).toBe("restoreFinish");
+    world.book.report("complete", world.live("a"));
+    await world.settle();
+    world.run(jobWith("late"));
+    await world.claim("late");
+    world.calls.length = 0;
+    world.answer = stillStopping;
+    goBack();
+    expect(await world.claim("a")).toContain("of job late");
+    world.book.report("complete", world.live("a"));
+    await world.settle();
+    expect(world.calls).not.toContain("detach n1");
+    world.answer = () => ok(empty(CsiAnswer));
+    await world.settle();
+    expect([world.calls.at(-1), world.book.store.csi.claims.size]).toEqual(["detach n1", 0]);
+  });
+
+  test.each(["lacks", "counts as down"])("a node that the snapshot %s must release its volume itself", async (how) => {
+    const world = new World(...(how === "lacks" ? [] : [pluginNode(1)]));
+    const update = { nodeId: sampleNode(1).id, status: "down", event: null, evaluations: null } as const;
+    world.book.apply({ name: "nodeStatusUpdate", payload: { ...update, evaluatedIndex: 0 } });
+    const goBack = world.save();
+    world.book.addNodes(pluginNode(1));
+    await world.register("db");
+    world.run(jobWith("late"));
+    await world.claim("late");
+    goBack();
+    await world.settle();
+    expect([world.calls, world.book.store.csi.claims.size]).toEqual([["attach n1"], 1]);
+    world.book.addNodes(pluginNode(1));
+    await world.settle();
+    expect(world.calls).toEqual(["attach n1", "unmount n1", "detach n1"]);
   });
 });
 
