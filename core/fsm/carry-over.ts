@@ -12,22 +12,30 @@ interface Switch {
 /** The facts about a snapshot that decide how its restore ends. The leader keeps them instead of the whole state. */
 export interface OutsideFacts {
   readonly claimKeys: ReadonlySet<string>;
+  /** The volumes whose deletion the controller has not confirmed. */
+  readonly deletions: readonly StoredCsiVolume[];
 }
 
 export function outsideFactsOf({ csi }: Store): OutsideFacts {
-  return { claimKeys: new Set(Array.from(csi.claims.values(), csiClaimKey)) };
+  return {
+    claimKeys: new Set(Array.from(csi.claims.values(), csiClaimKey)),
+    deletions: [...csi.volumes.values()].filter(({ operation }) => operation === "delete"),
+  };
 }
 
 /** The newer type of entry rules out going back to version 0.1.0, so it is used only if it makes a difference. */
 export function restoreFinishName(current: Store, saved: OutsideFacts): "restoreFinish" | "restoreFinishCarryingOver" {
   const [locked] = current.variables.locked();
-  const differs = locked !== undefined || newerClaims(current, saved).length > 0;
+  const differs =
+    locked !== undefined || newerClaims(current, saved).length > 0 || staleDeletions(current, saved).length > 0;
   return differs ? "restoreFinishCarryingOver" : "restoreFinish";
 }
 
 export function carryOver(replaced: Store, restored: Store, timeMs: number): void {
   const saved = outsideFactsOf(restored);
   carryLocks(replaced, restored);
+  for (const volume of staleDeletions(replaced, saved))
+    restored.csi.put({ ...volume, operation: "", modifyIndex: restored.lastIndex });
   for (const claim of newerClaims(replaced, saved)) carryClaim({ replaced, restored, timeMs }, claim);
 }
 
@@ -38,6 +46,16 @@ function carryLocks(replaced: Store, restored: Store): void {
     const saved = restored.variables.get(held.namespace, held.path) ?? { ...held, encrypted: null };
     restored.variables.putSilently({ ...saved, lock: held.lock, modifyIndex: restored.lastIndex });
   }
+}
+
+/**
+ * Returns the deletions of the snapshot that the current state does not pursue. They must not be repeated, because the
+ * provider may have given the same id to newer storage.
+ */
+function staleDeletions({ csi }: Store, { deletions }: OutsideFacts): StoredCsiVolume[] {
+  return deletions.filter(
+    ({ pluginId, externalId }) => csi.withExternalId(pluginId, externalId)?.operation !== "delete",
+  );
 }
 
 function newerClaims({ csi }: Store, { claimKeys }: OutsideFacts): CsiClaim[] {

@@ -65,7 +65,10 @@ function finishCarryingOver(applying: Applying, upload: Upload): Result<Outcome>
 
 /** Prepares a restored state for a new cluster, in whose log it takes the place of the entry at `index`. */
 export function restoredAt(restored: Store, index: number): Store {
-  return continuing(restored, { store: new Store(), index });
+  const store = new Store();
+  // New servers know nothing of the world outside, so this only gives up the deletions that the backup contains.
+  carryOver(store, continuing(restored, { store, index }), 0);
+  return restored;
 }
 
 /**

@@ -1,7 +1,15 @@
 import { describe, expect, test } from "vitest";
 import { concatBytes, err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
 import { Drainer } from "#core/drain";
-import { outsideFactsOf, persist, persistForBackup, restore, restoreFinishName, stateHash } from "#core/fsm";
+import {
+  outsideFactsOf,
+  persist,
+  persistForBackup,
+  restore,
+  restoredAt,
+  restoreFinishName,
+  stateHash,
+} from "#core/fsm";
 import {
   type CSIControllerInfo,
   CSIInfo,
@@ -29,7 +37,7 @@ function pluginNode(number: number, { attaches = true, maxVolumes = 0, healthy =
     maxVolumes,
     accessibleTopology: { segments: { zone: `z${number}`, os: "linux" } },
   } as unknown as CSINodeInfo;
-  const controllerInfo = { supportsAttachDetach: true } as CSIControllerInfo;
+  const controllerInfo = { supportsAttachDetach: true, supportsCreateDelete: true } as CSIControllerInfo;
   const info = empty(CSIInfo, { pluginId: "disks", healthy });
   return sampleNode(number, {
     csiNodePlugins: { disks: { ...info, nodeInfo } },
@@ -357,6 +365,25 @@ describe("restores", () => {
     world.answer = () => ok(empty(CsiAnswer));
     await world.settle();
     expect([world.calls.at(-1), world.book.store.csi.claims.size]).toEqual(["detach n1", 0]);
+  });
+
+  test.each([
+    ["is given up if the storage exists again", true, []],
+    ["continues if it is still unconfirmed", false, ["delete "]],
+  ])("the deletion in a snapshot %s", async (_, isFinished, calls) => {
+    const world = new World(pluginNode(1));
+    await world.register("db");
+    world.answer = () => err("unavailable", "the answer was lost");
+    await world.csi.volumes.delete("default", "db", null);
+    const goBack = world.save();
+    const onNewServers = restoredAt(orThrow(restore(persistForBackup(world.book.store))), 1);
+    world.answer = () => ok(empty(CsiAnswer));
+    if (isFinished) await world.settle().then(() => world.register("db"));
+    world.calls.length = 0;
+    goBack();
+    await world.settle();
+    expect(world.calls).toEqual(calls);
+    expect(onNewServers.csi.get("default", "db")?.operation).toBe("");
   });
 
   test.each(["lacks", "counts as down"])("a node that the snapshot %s must release its volume itself", async (how) => {
