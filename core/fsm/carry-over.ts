@@ -1,5 +1,5 @@
 /** A restore takes the state back, but not the world outside. What the replaced state knows about that world stays true. */
-import { type CsiClaim, isSilent, type StoredCsiVolume } from "#core/model";
+import { type CsiClaim, isSilent, type MeshAuthority, type StoredCsiVolume } from "#core/model";
 import { csiClaimKey, type Store } from "#core/store";
 import { ensurePools } from "./apply-pools.ts";
 
@@ -11,13 +11,17 @@ interface Switch {
 
 /** The facts about a snapshot that decide how its restore ends. The leader keeps them instead of the whole state. */
 export interface OutsideFacts {
+  readonly regionId: string;
+  readonly authority: MeshAuthority | undefined;
   readonly claimKeys: ReadonlySet<string>;
   /** The volumes whose deletion the controller has not confirmed. */
   readonly deletions: readonly StoredCsiVolume[];
 }
 
-export function outsideFactsOf({ csi }: Store): OutsideFacts {
+export function outsideFactsOf({ regionId, mesh, csi }: Store): OutsideFacts {
   return {
+    regionId,
+    authority: mesh.authority.row,
     claimKeys: new Set(Array.from(csi.claims.values(), csiClaimKey)),
     deletions: [...csi.volumes.values()].filter(({ operation }) => operation === "delete"),
   };
@@ -27,16 +31,25 @@ export function outsideFactsOf({ csi }: Store): OutsideFacts {
 export function restoreFinishName(current: Store, saved: OutsideFacts): "restoreFinish" | "restoreFinishCarryingOver" {
   const [locked] = current.variables.locked();
   const differs =
-    locked !== undefined || newerClaims(current, saved).length > 0 || staleDeletions(current, saved).length > 0;
+    locked !== undefined ||
+    newerAuthority(current, saved) !== undefined ||
+    newerClaims(current, saved).length > 0 ||
+    staleDeletions(current, saved).length > 0;
   return differs ? "restoreFinishCarryingOver" : "restoreFinish";
 }
 
 export function carryOver(replaced: Store, restored: Store, timeMs: number): void {
   const saved = outsideFactsOf(restored);
+  const states = { replaced, restored, timeMs };
   carryLocks(replaced, restored);
+  const authority = newerAuthority(replaced, saved);
+  if (authority) {
+    restored.mesh.authority.put({ ...authority, modifyIndex: restored.lastIndex });
+    carryRootKey(states, authority);
+  }
   for (const volume of staleDeletions(replaced, saved))
     restored.csi.put({ ...volume, operation: "", modifyIndex: restored.lastIndex });
-  for (const claim of newerClaims(replaced, saved)) carryClaim({ replaced, restored, timeMs }, claim);
+  for (const claim of newerClaims(replaced, saved)) carryClaim(states, claim);
 }
 
 /** A holder relies on its lock until the TTL has passed, so a restore must not free the lock for others. */
@@ -46,6 +59,16 @@ function carryLocks(replaced: Store, restored: Store): void {
     const saved = restored.variables.get(held.namespace, held.path) ?? { ...held, encrypted: null };
     restored.variables.putSilently({ ...saved, lock: held.lock, modifyIndex: restored.lastIndex });
   }
+}
+
+/**
+ * Returns the authority of the mesh if its root was replaced after the snapshot, because the old root may have been
+ * revoked. The authority of another cluster does not count, since the proxies of the snapshot have never trusted it.
+ */
+function newerAuthority({ regionId, mesh }: Store, saved: OutsideFacts): MeshAuthority | undefined {
+  const [current, earlier] = [mesh.authority.row?.roots?.[0], saved.authority?.roots?.[0]];
+  const isNewer = current && earlier && regionId === saved.regionId && current.notBeforeMs > earlier.notBeforeMs;
+  return isNewer ? mesh.authority.row : undefined;
 }
 
 /**

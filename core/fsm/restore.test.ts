@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { concatBytes, orThrow } from "#core/base";
-import { Namespace } from "#core/model";
+import { MeshAuthority, MeshRoot, Namespace, RootKey } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
+import { outsideFactsOf, restoreFinishName } from "./carry-over.ts";
 import type { Command } from "./commands.ts";
 import { block } from "./snapshot-blocks.ts";
 import { persist, persistForBackup, restore } from "./snapshot.ts";
@@ -68,4 +69,31 @@ test("a server stops if only newer servers can read the snapshot", () => {
   const machine = machineWith("kept", 1);
   apply(machine, 2, part(0, concatBytes([...persistForBackup(saved)].toSpliced(1, 0, block(255, new Uint8Array(1))))));
   expect(() => apply(machine, 3, finish)).toThrow("does not know section 255");
+});
+
+/** Returns a region whose mesh has one root. The root key with the same id encrypts its private key. */
+function machineWithRoot(regionId: string, id: string, notBeforeMs: number): StateMachine {
+  const machine = new StateMachine(new Store());
+  const authority = empty(MeshAuthority, { roots: [empty(MeshRoot, { id, notBeforeMs })] });
+  const key = empty(RootKey, { keyId: id, state: "active" });
+  apply(machine, 1, { name: "regionFound", payload: { regionId } });
+  apply(machine, 2, { name: "rootKeyAdd", payload: { key, isFull: false } });
+  const encrypted = { ...authority.encrypted, keyId: id };
+  apply(machine, 3, { name: "meshAuthorityPut", payload: { ...authority, encrypted } });
+  return machine;
+}
+
+test.each([
+  ["keeps a newer root of the mesh", "here", 3000, "current"],
+  ["brings the root of the mesh from a newer snapshot", "here", 1000, "saved"],
+  ["brings the root of the mesh to a new cluster", "elsewhere", 3000, "saved"],
+])("a restore %s", (_, regionId, notBeforeMs, id) => {
+  const { store } = machineWithRoot("here", "saved", 2000);
+  const machine = machineWithRoot(regionId, "current", notBeforeMs);
+  const name = restoreFinishName(machine.store, outsideFactsOf(store));
+  apply(machine, 4, part(0, concatBytes([...persistForBackup(store)])));
+  orThrow(apply(machine, 5, { name, payload: { uploadId } }).outcome);
+  const { mesh, rootKeys } = machine.store;
+  expect(mesh.authority.row?.roots).toMatchObject([{ id }]);
+  expect([rootKeys.get(id)?.keyId, rootKeys.active?.keyId]).toEqual([id, "saved"]);
 });
