@@ -85,12 +85,25 @@ export class CsiClaims {
     this.#duties.add(csiClaimKey(claim), async () => {
       const done = await this.#withClaim(claim, async (current, volume) => {
         const result = await (this.#isLive(current) ? this.#grow(current, volume) : this.#free(current, volume, false));
-        if (!result.ok && result.failure.code !== "conflict")
-          await this.#noteProblem(current, messageWithHint(result.failure));
+        // An overdue drain stops the plugin if a claim has a problem, so mere waiting must not leave one behind.
+        if (!result.ok && !this.#awaitsConnection(current, volume))
+          await this.#noteProblem(current, result.failure.code === "conflict" ? "" : messageWithHint(result.failure));
         return result;
       });
       return done.ok;
     });
+  }
+
+  /**
+   * Whether the node of a claim or all healthy controllers have yet to connect, as they do after a change of leader. The
+   * wait is limited, because a node that stays away misses its heartbeats.
+   */
+  #awaitsConnection({ nodeId, needsDetach }: CsiClaim, { pluginId }: CSIVolume): boolean {
+    const { store, isConnected } = this.#ports;
+    const { nodes, csi } = store();
+    if (!isSilent(nodes.get(nodeId)?.status ?? "down") && !isConnected(nodeId)) return true;
+    const controllers = [...(csi.plugins.rows.get(pluginId)?.controller.healthy.values() ?? [])];
+    return needsDetach && controllers.length > 0 && !controllers.some(([id]) => isConnected(id));
   }
 
   /** The claims of one node on a volume share an attachment, so they are handled one at a time. */
@@ -218,15 +231,16 @@ export class CsiClaims {
   }
 
   /**
-   * Stores the problem of a claim. The comparison ignores digits and the letters a to f, so that a changing request id,
+   * Stores or clears the problem of a claim. The comparison ignores digits and the letters a to f, so that a changing request id,
    * which is often hexadecimal, does not fill the log.
    */
   async #noteProblem(claim: CsiClaim, text: string): Promise<void> {
     const problem = text.slice(0, PROBLEM_LENGTH_MAX);
     if (problem.replace(/[\da-f]/g, "") === claim.problem.replace(/[\da-f]/g, "")) return;
-    this.#ports.logger.log("warn", `the claim on volume ${claim.volumeId} has a problem: ${problem}`, {
-      alloc: claim.allocId,
-    });
+    if (problem !== "")
+      this.#ports.logger.log("warn", `the claim on volume ${claim.volumeId} has a problem: ${problem}`, {
+        alloc: claim.allocId,
+      });
     await this.#ports.propose({ name: "csiClaimPut", payload: { ...claim, problem } });
   }
 

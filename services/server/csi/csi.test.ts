@@ -66,6 +66,7 @@ class World {
   readonly calls: string[] = [];
   readonly #time = new ManualTime();
   answer: (call: CsiCall) => Result<CsiAnswer> = () => ok(empty(CsiAnswer));
+  isConnected = true;
   csi: Csi;
 
   constructor(...nodes: Node[]) {
@@ -86,7 +87,7 @@ class World {
         const { outcome, changes } = book.apply(command);
         return outcome.ok ? ok({ index: changes.index }) : outcome;
       },
-      isConnected: (nodeId) => book.store.nodes.get(nodeId)?.status === "ready",
+      isConnected: (nodeId) => this.isConnected && book.store.nodes.get(nodeId)?.status === "ready",
       askNode: async (_, call) => {
         if (call.operation !== "validate") this.calls.push(`${call.operation} ${call.claim.externalNodeId}`);
         return this.answer(call);
@@ -439,6 +440,26 @@ describe("drains", () => {
     expect(step(world)).toEqual(["plugin"]);
     await world.settle();
     expect(step(world)).toEqual([]);
+  });
+
+  test("a forced drain waits for a node that has yet to connect to a new leader", async () => {
+    const world = await draining("service", -1);
+    step(world);
+    world.isConnected = false;
+    await world.settle();
+    world.book.report("complete", world.book.slots("a"));
+    await world.settle();
+    expect(step(world)).toEqual(["plugin"]);
+  });
+
+  test("a forced drain does not take an earlier problem for a failed release", async () => {
+    const world = await draining("service", -1);
+    for (const claim of world.book.store.csi.claimsOn("default", "db"))
+      world.book.apply({ name: "csiClaimPut", payload: { ...claim, problem: "the volume cannot grow" } });
+    step(world);
+    await world.settle();
+    world.book.report("complete", world.book.slots("a"));
+    expect(step(world)).toEqual(["plugin"]);
   });
 
   test("a forced drain does not wait for a release that has failed", async () => {
