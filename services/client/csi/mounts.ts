@@ -7,7 +7,7 @@ import { pinInside } from "#client/confined";
 import { bootId } from "#client/process";
 import { readOrSetAside, writeChecked } from "#client/state";
 import { Queues } from "#client/waiting";
-import { folderName, mountsBelow } from "./places.ts";
+import { folderName, mountsBelow, unmountBelow } from "./places.ts";
 import type { Instance, PluginInstances } from "./plugins.ts";
 import type { Granted, PluginPaths } from "./protocol.ts";
 
@@ -108,11 +108,14 @@ export class CsiMounts {
    * Unmounts like `unmountAll`, and then asks the kernel whether the volume of the claim is gone. The records alone
    * cannot prove that, because the node continues without them if their file is damaged.
    */
-  async release({ pluginId, externalId }: CSIVolume, { allocId, volumeId }: CsiClaim): Promise<Result<void>> {
+  async release({ pluginId, externalId }: CSIVolume, claim: CsiClaim): Promise<Result<void>> {
+    const { allocId, volumeId } = claim;
     const unmounted = await this.unmountAll(allocId);
-    if (!unmounted.ok) return unmounted;
     const mount = { pluginId, externalId, allocId, volumeId };
     return this.inTurn(mount, async () => {
+      // A controller must not detach a volume before the node plugin has unstaged it.
+      const isAlone = !claim.needsDetach && !this.#plugins.has(pluginId, "node") && this.#mounts.has(keyOf(mount));
+      if (!unmounted.ok) return isAlone ? this.#unmountWithoutPlugin(mount) : unmounted;
       const places = this.#sharing(mount).length === 0 ? [targetOf(mount), stagingOf(mount)] : [targetOf(mount)];
       const left = places.flatMap((place) => mountsBelow(join(this.folderOf(pluginId), place)));
       return left.length === 0
@@ -173,6 +176,24 @@ export class CsiMounts {
     }
     this.#mounts.delete(key);
     return this.#save();
+  }
+
+  /**
+   * A node that was down stops its lost plugin together with the tasks, and gets no new one while it is ineligible. The
+   * kernel's unmount is enough to end all writes. The record stays, so that the plugin can clean up if it returns.
+   */
+  async #unmountWithoutPlugin(mount: MountKey & Pick<Mount, "pluginId" | "externalId">): Promise<Result<void>> {
+    const folder = this.folderOf(mount.pluginId);
+    const isLast = this.#sharing(mount).every(({ isEnded }) => isEnded);
+    for (const place of isLast ? [targetOf(mount), stagingOf(mount)] : [targetOf(mount)]) {
+      const path = join(folder, place);
+      // A plugin may have left a link here, which must not lead to the other mounts of the node.
+      const own = mountsBelow(folder);
+      if (!mountsBelow(path).every((each) => own.includes(each))) return unhealthy(mount.pluginId);
+      const unmounted = await unmountBelow(path);
+      if (!unmounted.ok) return unmounted;
+    }
+    return ok(undefined);
   }
 
   /** Returns the other mounts of the same volume. */

@@ -62,6 +62,11 @@ export class PluginInstances {
     return this.#inRole(role).findLast((each) => each.pluginId === pluginId && each.info.healthy);
   }
 
+  /** Whether the node has an instance of a plugin, even one that is unhealthy or about to restart. */
+  has(pluginId: string, role: CsiRole): boolean {
+    return this.#inRole(role).some((each) => each.pluginId === pluginId);
+  }
+
   describe(node: Node): Node {
     const infos = (role: CsiRole, other: Partial<CSIInfo>) =>
       Object.fromEntries(
