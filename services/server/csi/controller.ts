@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { CSIControllerInfo } from "#core/model";
+import { type CSIControllerInfo, hasEnded } from "#core/model";
 import { type CsiAnswer, CsiCall } from "#core/rpc";
 import { empty } from "#core/schema";
 import type { CsiPorts } from "./ports.ts";
@@ -30,10 +30,13 @@ export function findController(
   pluginId: string,
   operation: CsiCall["operation"],
 ): Result<Controller> {
-  for (const [nodeId, { controllerInfo: info }] of store()
-    .csi.plugins.rows.get(pluginId)
+  const { allocations, csi } = store();
+  // A node could go on reporting a controller whose allocation has ended, and would get the secrets of all its volumes.
+  const isOver = (slot: number | undefined): boolean => slot !== undefined && hasEnded(allocations.clientAt(slot));
+  for (const [nodeId, { allocId, controllerInfo: info }] of csi.plugins.rows
+    .get(pluginId)
     ?.controller.healthy.values() ?? []) {
-    if (!info || !isConnected(nodeId)) continue;
+    if (!info || !isConnected(nodeId) || isOver(allocations.slotOf(allocId))) continue;
     const ability = abilities.get(operation);
     if (!ability || info[ability[0]]) return ok({ nodeId, info });
     return err("invalid", `plugin ${pluginId} does not support ${ability[1]}`, {
