@@ -51,7 +51,9 @@ describe("a task that has failed after three seconds and was restarted", () => {
   test("fails the command if it fails in the same way again", async () => {
     const waiting = { ...again, taskStates: { main: { ...taskStates.main, state: "pending" } } };
     const delay = Array.from({ length: 15 }, () => waiting);
-    const lists = [...delay, again, again, again, again, { ...again, clientStatus: "failed" }].map((alloc) => ok([alloc]));
+    const lists = [...delay, again, again, again, again, { ...again, clientStatus: "failed" }].map((alloc) =>
+      ok([alloc]),
+    );
     expect(await monitorEvaluation(contextOf(lists).context, "e", false)).toBe(1);
   });
 
