@@ -62,6 +62,8 @@ export class AllocMachine {
   #isOverdue = false;
   /** The runs that may have exited unnoticed, by task, such as those of an earlier agent that are not recovered yet. */
   readonly #unconfirmedRuns = new Map<string, number>();
+  /** The runs that have exited, by task, and whose status is so late that other work no longer waits for it. */
+  readonly #lateRuns = new Map<string, number>();
   #effects: AllocEffect[] = [];
 
   constructor(specs: readonly TaskSpec[], rules: AllocRules, random: Random, nowMs: number, restored?: AllocSnapshot) {
@@ -187,6 +189,19 @@ export class AllocMachine {
     this.#unconfirmedRuns.set(name, this.#named(name).run);
   }
 
+  /** Notes that the expected exit status of a task may not come for a long time. */
+  exitIsLate(name: string, nowMs: number): readonly AllocEffect[] {
+    this.expectExit(name);
+    return this.#turn(nowMs, () => void this.#lateRuns.set(name, this.#named(name).run));
+  }
+
+  /** Whether a stop must wait for an exit status. A late one holds it up only if that exit may have finished the work. */
+  get awaitsExit(): boolean {
+    const exited = [...this.tasks].filter((task) => this.#mayHaveExited(task));
+    if (exited.some(({ spec, run }) => spec.leader || this.#lateRuns.get(spec.name) !== run)) return true;
+    return exited.length > 0 && this.#mains().every((task) => task.isDead || exited.includes(task));
+  }
+
   stillRuns(name: string, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => void this.#unconfirmedRuns.delete(name));
   }
@@ -266,7 +281,7 @@ export class AllocMachine {
    */
   #outrun(): boolean {
     if (!this.#isOverdue || this.#hasOutrun || this.#live().every((task) => task.isEnding)) return false;
-    if ([...this.tasks].some((task) => this.#mayHaveExited(task))) return false;
+    if (this.awaitsExit) return false;
     this.#hasOutrun = true;
     this.#wasStoppedFirst = this.#isStopping;
     this.#isStopping = true;

@@ -15,7 +15,7 @@ import type { TaskRunner } from "./task-runner.ts";
 const SIDECAR: Task["lifecycle"] = { hook: "prestart", sidecar: true };
 
 /** Runs a batch group whose tasks `other` and `main` may not restart. The test decides when their exits are reported. */
-async function runPair(lifecycle: Task["lifecycle"], leader = false) {
+async function runPair(lifecycle: Task["lifecycle"], leader = false, maxRunDurationNs: number | null = null) {
   const folder = mkdtempSync(join(tmpdir(), "drover-exits-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [time, logger] = [new ManualTime(), new MemoryLogger()];
@@ -31,7 +31,7 @@ async function runPair(lifecycle: Task["lifecycle"], leader = false) {
   const restartPolicy = empty(RestartPolicy, { attempts: 0, mode: "fail" });
   const tasks = [sampleTask({ name: "other", lifecycle, restartPolicy }), sampleTask({ leader, restartPolicy })];
   const disconnect = empty(DisconnectStrategy, { stopOnClientAfterNs: 60e9 });
-  const job = sampleJob({ type: "batch", taskGroups: [sampleGroup({ tasks, disconnect })] });
+  const job = sampleJob({ type: "batch", taskGroups: [sampleGroup({ tasks, disconnect, maxRunDurationNs })] });
   const known = { id: "11111111-0000-4000-8000-000000000000", name: "web.web[0]", taskGroup: "web", job };
   const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
   const environment = allocEnvironment({ folder, driver, time, boot: "first", node: sampleNode(1), logger });
@@ -168,16 +168,61 @@ test("the node waits only a minute for an exit status from an absent driver, and
   driver.confirm = () => Promise.resolve(AWAY);
   main.exitAt("unknown");
   runner.giveUp();
-  expect(runner.mayHaveExited).toBe(true);
+  expect(runner.holdsUpNode()).toBe(true);
   await time.pass(59_000);
-  expect(runner.mayHaveExited).toBe(true);
+  expect(runner.holdsUpNode()).toBe(true);
   changed.mockClear();
   await time.pass(1_000);
-  expect([runner.mayHaveExited, changed.mock.calls.length]).toEqual([false, 1]);
+  expect([runner.holdsUpNode(), changed.mock.calls.length]).toEqual([false, 1]);
   runner.stopIfUnwanted();
   await time.pass(600_000);
   await main.report(0);
   expect(runner.hasFinishedWork).toBe(true);
+});
+
+test.each(["loss", "time limit"])(
+  "after a %s, a late exit status keeps another main task for only a minute",
+  async (cause) => {
+    const { runner, time, driver, main } = await runPair(null, false, cause === "loss" ? null : 5e9);
+    const lastEvents = () => ["other", "main"].map((name) => runner.report.taskStates[name]?.events?.at(-1)?.type);
+    driver.confirm = (runId) => Promise.resolve(runId.includes("main") ? AWAY : ok(undefined));
+    main.exitAt("unknown");
+    if (cause === "loss") runner.giveUp();
+    await time.pass(30_000);
+    expect(lastEvents()).toEqual(["Started", "Started"]);
+    await time.pass(40_000);
+    expect(lastEvents()).toEqual(["Killing", "Started"]);
+  },
+);
+
+test("a late exit status of the only main task does not let the time limit pass", async () => {
+  const { runner, time, driver, main } = await runPair(SIDECAR, false, 5e9);
+  driver.confirm = () => Promise.resolve(AWAY);
+  main.exitAt("unknown");
+  await time.pass(600_000);
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a restart is dropped if the task exits while its driver is being asked", async () => {
+  const { runner, time, driver, main } = await runPair(SIDECAR);
+  driver.confirm = () => new Promise((resolve) => time.after(100, () => resolve(ok(undefined))));
+  runner.restart("main");
+  await time.pass(50);
+  main.exitAt("unknown");
+  await time.pass(100);
+  await main.report(0);
+  expect(runner.hasFinishedWork).toBe(true);
+});
+
+test("a stop goes ahead as soon as an absent driver is back", async () => {
+  const { runner, time, driver } = await runPair(SIDECAR);
+  driver.confirm = () => Promise.resolve(AWAY);
+  runner.stop(false);
+  await time.pass(5_000);
+  driver.confirm = () => Promise.resolve(ok(undefined));
+  await time.pass(2_000);
+  expect(runner.report.taskStates["main"]?.events?.at(-1)?.type).toBe("Killing");
 });
 
 test("a failure waits only a minute for an exit status from an absent driver", async () => {

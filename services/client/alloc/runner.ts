@@ -30,11 +30,9 @@ import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
-import { UnreportedExits } from "./unreported-exits.ts";
+import { type Transition, UnreportedExits } from "./unreported-exits.ts";
 
 const MINUTE_MS = 60_000;
-
-type Transition = () => readonly AllocEffect[];
 
 /**
  * Runs one allocation: passes events to its state machine and carries out its decisions. Each decision is written to
@@ -102,7 +100,8 @@ export class AllocRunner {
     this.#hooks = parts.hooks;
     this.#tasks = this.#createTasks();
     const ports = { clock: environment.clock, timers: this.#timers, transition: this.#transition.bind(this) };
-    this.#exits = new UnreportedExits({ ...ports, machine: this.#machine, tasks: this.#tasks });
+    const stopIfUnwanted = (): void => this.stopIfUnwanted();
+    this.#exits = new UnreportedExits({ ...ports, stopIfUnwanted, machine: this.#machine, tasks: this.#tasks });
   }
 
   static create(
@@ -153,8 +152,8 @@ export class AllocRunner {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
-  /** Whether a task may have exited unnoticed, and the node should wait for its exit status. */
-  get mayHaveExited(): boolean {
+  /** Whether the node should wait for the exit status of a task. The first call begins the limited wait. */
+  holdsUpNode(): boolean {
     return this.#exits.holdUpNode();
   }
 
@@ -208,7 +207,7 @@ export class AllocRunner {
   stopIfUnwanted(): void {
     const { clientStatus, desiredTransition } = this.#allocation;
     const mayHaveFinished =
-      clientStatus === "lost" && isBatchJob(this.#job) && (this.#exits.arePossible || this.hasFinishedWork);
+      clientStatus === "lost" && isBatchJob(this.#job) && (this.#exits.holdUpStop() || this.hasFinishedWork);
     if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 

@@ -5,14 +5,15 @@ import { UNSURE_WAIT_MS } from "./exit-order.ts";
 import type { NamedTimers } from "./named-timers.ts";
 import type { TaskRunner } from "./task-runner.ts";
 
-type Transition = () => readonly AllocEffect[];
+export type Transition = () => readonly AllocEffect[];
 
 interface UnreportedExitsPorts {
-  readonly machine: Pick<AllocMachine, "task" | "expectExit" | "stillRuns">;
+  readonly machine: Pick<AllocMachine, "task" | "expectExit" | "exitIsLate" | "awaitsExit" | "stillRuns">;
   readonly clock: Clock;
   readonly tasks: ReadonlyMap<string, TaskRunner>;
   readonly timers: NamedTimers;
   readonly transition: (transition: Transition) => void;
+  readonly stopIfUnwanted: () => void;
 }
 
 /** Keeps an allocation from acting on tasks that have exited before their drivers have said so. */
@@ -31,18 +32,25 @@ export class UnreportedExits {
     return [...this.#ports.tasks.values()].some((task) => task.isUnsure || task.hasUnreportedExit);
   }
 
+  /** Whether a stop could make finished work count as interrupted. */
+  holdUpStop(): boolean {
+    return this.holdUpNode() || (this.arePossible && this.#ports.machine.awaitsExit);
+  }
+
   /**
    * Whether the node should wait for an exit status. A daemon or plugin may never come back, and must not keep the tasks
    * of other drivers from the node, so the wait for it is limited. It begins with the first call that finds the exit.
    */
   holdUpNode(): boolean {
     const isAwaited = (task: TaskRunner): boolean => task.isUnsure || (task.hasUnreportedExit && this.#mayWait(task));
+    // All tasks are asked, because that begins their waits.
     return [...this.#ports.tasks.values()].filter(isAwaited).length > 0;
   }
 
-  #mayWait({ name, driver }: TaskRunner): boolean {
+  #mayWait(task: TaskRunner): boolean {
+    const { name, driver } = task;
     if (!driver.confirm) return true;
-    const { machine, timers, transition } = this.#ports;
+    const { machine, timers, clock, transition, stopIfUnwanted } = this.#ports;
     const run = machine.task(name)?.liveRun;
     const known = this.#waits.get(name);
     if (known && known.run === run) return !known.isOver;
@@ -50,7 +58,9 @@ export class UnreportedExits {
     this.#waits.set(name, wait);
     timers.arm(`${name}/exit-status`, UNSURE_WAIT_MS, () => {
       wait.isOver = true;
-      transition(() => []);
+      const isLate = task.hasUnreportedExit && machine.task(name)?.liveRun === run;
+      transition(() => (isLate ? machine.exitIsLate(name, clock.nowMs()) : []));
+      if (isLate) stopIfUnwanted();
     });
     return true;
   }
@@ -59,8 +69,10 @@ export class UnreportedExits {
   lookBefore(killing: Transition): void {
     const { machine, tasks, transition } = this.#ports;
     for (const task of tasks.values()) {
-      if (task.hasUnreportedExit) machine.expectExit(task.name);
-      else if (task.canFinishWork && !task.isUnsure) this.#spareUntilConfirmed(task);
+      if (task.hasUnreportedExit) {
+        machine.expectExit(task.name);
+        this.#mayWait(task);
+      } else if (task.canFinishWork && !task.isUnsure) this.#spareUntilConfirmed(task);
     }
     transition(killing);
   }

@@ -113,7 +113,7 @@ export class Allocations {
   checkExits(): boolean {
     for (const [id, runner] of this.#runners) {
       const { job } = runner.allocation;
-      if (job && isBatchJob(job) && runner.mayHaveExited) this.#unsure.add(id);
+      if (job && isBatchJob(job) && runner.holdsUpNode()) this.#unsure.add(id);
     }
     return this.#unsure.size === 0;
   }
@@ -455,7 +455,7 @@ export class Allocations {
     this.#options.changed(id);
     this.#options.environment.observer?.reported(report);
     this.#report(report);
-    if (this.#unsure.has(id) && this.#runners.get(id)?.mayHaveExited === false) this.#becameSure(id);
+    if (this.#unsure.has(id) && this.#runners.get(id)?.holdsUpNode() === false) this.#becameSure(id);
     const runner = this.#runners.get(id);
     if (runner === undefined || this.#ended.has(id)) return;
     // The servers count lost work as complete before its last tasks end, so its replacement is settled as early.
