@@ -70,3 +70,9 @@ test.each<[string, Partial<Node>]>([
 ])("a node whose %s would harm the readers of the list of nodes is refused", (field, known) => {
   expect(admitNode(sampleNode(1, known))).toMatchObject({ failure: { field } });
 });
+
+test("a node whose file system reports eight exbibytes is admitted", () => {
+  expect(admitNode(sampleNode(1, { nodeResources: empty(NodeResources, { disk: { diskMb: 2 ** 43 } }) })).ok).toBe(
+    true,
+  );
+});

@@ -15,7 +15,7 @@ const ADDRESSES_MAX = 4096;
 const RESERVED_PORTS_LENGTH_MAX = 65_536;
 const CORES_MAX = 16_384;
 const CPU_MAX_MHZ = 2 ** 32;
-/** With this limit on memory, disk and reservations, their sums over all nodes stay exact. */
+/** With this limit on memory and reservations, their sums over all nodes stay exact. Disks may claim to be unlimited. */
 const AMOUNT_MAX = 2 ** 38;
 const DRIVERS_MAX = 256;
 /** This is twice the size of a log entry, which limits the binary form of a node. */
@@ -39,7 +39,7 @@ export function admitNode(node: Node): Result<void> {
   if (Object.keys(node.drivers ?? {}).length > DRIVERS_MAX)
     return refuse("Drivers", `there must be at most ${DRIVERS_MAX}`);
   if (amountsOf(node).some((amount) => Math.abs(amount) > AMOUNT_MAX))
-    return refuse("NodeResources", `its memory, disk and reservations must be at most ${AMOUNT_MAX}`);
+    return refuse("NodeResources", `its memory and reservations must be at most ${AMOUNT_MAX} MiB or MHz`);
   if (!nodeEligibilities.includes(node.schedulingEligibility))
     return refuse("SchedulingEligibility", `it must be one of ${nodeEligibilities.join(", ")}`);
   if ([...reservedPortLists(node).values()].reduce((sum, { length }) => sum + length, 0) > RESERVED_PORTS_LENGTH_MAX)
@@ -51,10 +51,11 @@ export function admitNode(node: Node): Result<void> {
 }
 
 function amountsOf({ nodeResources, reservedResources }: Node): number[] {
-  const sizes = [nodeResources, reservedResources].flatMap((each) =>
-    each ? [each.memory.memoryMb, each.disk.diskMb] : [],
-  );
-  return [...sizes, reservedResources?.cpu.cpuShares ?? 0];
+  return [
+    nodeResources?.memory.memoryMb ?? 0,
+    reservedResources?.memory.memoryMb ?? 0,
+    reservedResources?.cpu.cpuShares ?? 0,
+  ];
 }
 
 /**
