@@ -27,10 +27,12 @@ test("a rollout that continues after failures says once what the user can do", a
   expect(hints).toEqual([expect.stringMatching(/Ctrl-C.*`drover deployment fail -namespace shop d`/)]);
 });
 
-test("a quiet rollout says once what its task waits for", async () => {
+test("a quiet rollout says once what its task waits for, and once that it crashes", async () => {
   const events = [empty(TaskEvent, { type: "Template", displayMessage: "Missing: nomad.var.block(db)" })];
   const taskStates = { main: empty(TaskState, { state: "pending", events }) };
   const allocs = [empty(AllocListStub, { id: "a", desiredStatus: "run", taskStates })];
+  const crash = [empty(TaskEvent, { type: "Terminated" }), empty(TaskEvent, { type: "Restarting", startDelay: 1 })];
+  const crashed = allocs.map((alloc) => ({ ...alloc, taskStates: { main: { ...taskStates.main, events: crash } } }));
   const written: string[] = [];
   let nowMs = 0;
   const context = {
@@ -41,10 +43,14 @@ test("a quiet rollout says once what its task waits for", async () => {
     sleep: async (durationMs: number) => (nowMs += durationMs),
     api: {
       region: "",
-      read: async () => ok(empty(Deployment, { id: "d", status: nowMs < 30_000 ? "running" : "successful" })),
-      list: async (endpoint: string) => ok(endpoint === "deployment.allocations" ? allocs : []),
+      read: async () => ok(empty(Deployment, { id: "d", status: nowMs < 60_000 ? "running" : "successful" })),
+      list: async (endpoint: string) =>
+        ok(endpoint === "deployment.allocations" ? (nowMs < 30_000 ? allocs : crashed) : []),
     },
   };
   expect(await followDeployment(context as unknown as Context, "d", false)).toBe(0);
-  expect(written).toEqual(['Allocation "a" waits: Task "main": Template: Missing: nomad.var.block(db)\n']);
+  expect(written).toEqual([
+    'Allocation "a" waits: Task "main": Template: Missing: nomad.var.block(db)\n',
+    expect.stringContaining("waits for its next attempt"),
+  ]);
 });

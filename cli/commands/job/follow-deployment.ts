@@ -37,6 +37,7 @@ export async function followDeployment(
   let unhealthy = 0;
   let changedAtMs = context.nowMs();
   let retryCheckAtMs = Infinity;
+  let hasShownObstacle = false;
   for (let shown = ""; ; await context.sleep(pollMs)) {
     if (context.signal.aborted) return interrupted(context);
     const read = await untilAnswered(context, () => api.read("deployment.read", Deployment, { params: { id } }));
@@ -63,8 +64,11 @@ export async function followDeployment(
       retryCheckAtMs = 0;
     }
     // A task may crash for the first time long after the rollout has become quiet.
-    if (context.nowMs() >= retryCheckAtMs)
-      retryCheckAtMs = (await explainTasks(context, id, verbose)) ? Infinity : context.nowMs() + QUIET_MS;
+    if (context.nowMs() >= retryCheckAtMs) {
+      const explained = await explainTasks(context, id, verbose, hasShownObstacle);
+      hasShownObstacle ||= explained === "obstacle";
+      retryCheckAtMs = explained === "retry" ? Infinity : context.nowMs() + QUIET_MS;
+    }
     if (context.program !== product.compatibleName && awaitsPromotion(read.value)) {
       io.out(
         `\nThe canaries are healthy. \`${context.program} job promote ${read.value.jobId}\` continues the rollout.\n`,
@@ -152,19 +156,25 @@ async function explain({ api, io, program }: Context, id: string, verbose: boole
 }
 
 /**
- * Prints why a task waits for its start or its next attempt, and returns whether it has printed anything. The task's
+ * Prints why a task waits for its next attempt or its start, and returns which of the two it has printed. The task's
  * allocation only becomes unhealthy after the last attempt, or at its deadline.
  */
-async function explainTasks(context: Context, id: string, verbose: boolean): Promise<boolean> {
+async function explainTasks(
+  context: Context,
+  id: string,
+  verbose: boolean,
+  hasShownObstacle: boolean,
+): Promise<"retry" | "obstacle" | undefined> {
   const { api, io, program } = context;
-  if (program === product.compatibleName) return false;
+  if (program === product.compatibleName) return undefined;
   const allocs = await api.list("deployment.allocations", AllocListStub, { params: { id } });
-  if (!allocs.ok) return false;
+  const wanted = allocs.ok ? allocs.value.filter(({ desiredStatus }) => desiredStatus === "run") : [];
   const show = idShower(verbose);
-  const [retry] = allocs.value
-    .filter(({ desiredStatus }) => desiredStatus === "run")
-    .flatMap((alloc) => explainRetry(alloc, program, show) ?? explainObstacle(alloc, show) ?? []);
-  if (retry) io.err(`${retry.reason}\n`);
-  if (retry?.hint !== undefined) hint(context, retry.hint);
-  return retry !== undefined;
+  const [retry] = wanted.flatMap((alloc) => explainRetry(alloc, program, show) ?? []);
+  const [obstacle] = hasShownObstacle ? [] : wanted.flatMap((alloc) => explainObstacle(alloc, show) ?? []);
+  const explained = retry ?? obstacle;
+  if (!explained) return undefined;
+  io.err(`${explained.reason}\n`);
+  if (explained.hint !== undefined) hint(context, explained.hint);
+  return retry ? "retry" : "obstacle";
 }
