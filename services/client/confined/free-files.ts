@@ -2,8 +2,9 @@
  * The system frees a deleted file in the call that drops the last reference to it. That takes many seconds if a task has
  * made the file huge or fragmented, so this call is made in the thread pool.
  */
-import { close, closeSync, constants, fstatSync, lstatSync, openSync, renameSync, unlinkSync } from "node:fs";
+import { close, closeSync, constants, fstatSync, openSync, renameSync, unlinkSync } from "node:fs";
 import { platform } from "node:os";
+import { codeOf } from "./failure.ts";
 
 /**
  * The flag O_PATH, which Node has no name for. Opening a file with it needs no read permission, and has no side effects
@@ -42,12 +43,20 @@ export function replaceFile(source: string, target: string): void {
 }
 
 function whileHolding(path: string, unlink: () => void, pace?: Pace): void {
-  // Only Linux can hold a file without opening it, which matters because it may be a device.
-  if (platform() !== "linux" || !lstatSync(path, { throwIfNoEntry: false })) return unlink();
-  const file = openSync(path, PATH_ONLY | constants.O_NOFOLLOW);
+  const file = hold(path);
   try {
     unlink();
   } finally {
-    closeFile(file, pace);
+    if (file !== undefined) closeFile(file, pace);
+  }
+}
+
+/** Only Linux can hold a file without opening it, which matters because it may be a device. */
+function hold(path: string): number | undefined {
+  try {
+    return platform() === "linux" ? openSync(path, PATH_ONLY | constants.O_NOFOLLOW) : undefined;
+  } catch (cause) {
+    if (codeOf(cause) === "ENOENT") return undefined;
+    throw cause;
   }
 }
