@@ -208,7 +208,10 @@ export class AllocRunner {
     const { clientStatus, desiredTransition } = this.#allocation;
     const mayHaveFinished =
       clientStatus === "lost" && isBatchJob(this.#job) && (this.#exits.holdUpStop() || this.hasFinishedWork);
-    if (!this.isWanted && !this.isDone && !mayHaveFinished) this.stop(desiredTransition.noShutdownDelay ?? false);
+    if (this.isWanted || this.isDone || mayHaveFinished) return;
+    if (clientStatus === "lost" && !this.isStopping)
+      this.#logger.log("info", "stopping a lost allocation; usually its node has been out of contact for too long");
+    this.stop(desiredTransition.noShutdownDelay ?? false);
   }
 
   /** Applies a change from the servers: a stop, or settings that can change while the allocation runs. */

@@ -12,6 +12,6 @@ export function logRunning(allocations: Allocations, logger: Logger, stopCommand
   if (names.length === 0) return;
   const some = names.slice(0, NAMED_MAX).join(", ") + (names.length > NAMED_MAX ? ", …" : "");
   const what = names.length === 1 ? "1 task keeps" : `${names.length} tasks keep`;
-  const next = "the next agent will take them over";
+  const next = "the next agent will take them over, unless the servers mark this node as down first";
   logger.log("info", `${what} running: ${some}; ${next}. To end all of them: ${stopCommand}`);
 }

@@ -70,6 +70,7 @@ test("an agent that stops names the tasks that keep running, and one command end
 
   await agent.stop();
   expect(agent.output).toContain("2 tasks keep running: web.work[0]/one, web.work[0]/two");
+  expect(agent.output).toContain("unless the servers mark this node as down first");
   expect(agent.output).toContain(`drover agent stop-tasks -data-dir ${data}`);
   expect(running.every(isSame)).toBe(true);
 
