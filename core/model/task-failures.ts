@@ -3,8 +3,9 @@ import type { TaskEvent, TaskState } from "./task-state.ts";
 type TaskStates = Readonly<Record<string, TaskState>> | null;
 
 /** The types of the events that say why a task cannot start. Problems with Vault and Consul appear as hook messages. */
-const OBSTACLE_TYPES = new Set([
+const OBSTACLE_TYPES = new Set<TaskEvent["type"]>([
   "Template",
+  "Failed Artifact Download",
   "Setup Failure",
   "Driver Failure",
   "Task hook message",
