@@ -16,7 +16,9 @@ export async function untilAnswered<T>(context: Context, read: () => Promise<Res
     if (answer.ok || retryClass(answer.failure.code) === "never") return answer;
     if (context.signal.aborted || context.nowMs() >= endMs) return answer;
     if (!isTold)
-      context.io.err(`The agent does not answer. Trying again for ${AWAY_MS / 1000} s: ${answer.failure.message}\n`);
+      context.io.err(
+        `The agent does not answer, or has no leader. Trying again for ${AWAY_MS / 1000} s: ${answer.failure.message}\n`,
+      );
     await context.sleep(RETRY_MS);
   }
 }
