@@ -4,10 +4,10 @@ import { offeredServices } from "#core/discovery";
 import {
   AllocationReport,
   AllocDeploymentStatus,
+  ClientHostVolumeConfig,
   ConsulConnect,
   ConsulGateway,
   ConsulSidecarService,
-  DriverInfo,
   type OfferedService,
   Service,
 } from "#core/model";
@@ -191,7 +191,9 @@ test("a node cannot announce the end of another node's allocation", async () => 
 });
 
 test("a node cannot register facts that are small in binary form and huge as JSON", async () => {
-  const drivers = Object.fromEntries(Array.from({ length: 30_000 }, (_, at) => [`d${at}`, empty(DriverInfo)]));
-  const registered = await start(jobWith({})).nodes.register({ ...sampleNode(2), drivers });
+  const hostVolumes = Object.fromEntries(
+    Array.from({ length: 60_000 }, (_, at) => [`v${at}`, empty(ClientHostVolumeConfig)]),
+  );
+  const registered = await start(jobWith({})).nodes.register({ ...sampleNode(2), hostVolumes });
   expect(registered).toMatchObject({ failure: { message: expect.stringContaining("characters as JSON") } });
 });
