@@ -1,7 +1,7 @@
 import { err, isUuid, ok, product, type Result } from "#core/base";
-import { NodeListStub } from "#core/model";
+import { CSIVolume, NodeListStub } from "#core/model";
 import { canBeginId, searchablePrefix } from "#cli/render";
-import { type Command, confirmPrefix, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, confirmPrefix, type Context, fail, failUsage, hint } from "#cli/shell";
 import { findCsiVolume } from "./csi.ts";
 
 export const command: Command = {
@@ -24,9 +24,13 @@ async function run(context: Context): Promise<number> {
   const volume = await confirmPrefix(context, "volume", wanted, await findCsiVolume(context, wanted));
   if (!volume.ok) return fail(context, "Error listing volumes: ", volume.failure);
   const { id, namespace } = volume.value;
+  const before = await api.read("csi.read", CSIVolume, { params: { id }, query: { namespace } });
   const answer = await api.call("csi.detach", { params: { id }, query: { namespace, node: node.value } });
   if (!answer.ok) return fail(context, "Error detaching volume: ", answer.failure);
-  io.out(`Volume ${JSON.stringify(id)} is detached from node ${node.value}\n`);
+  if (before.ok && !before.value.claims?.some(({ nodeId }) => nodeId === node.value)) {
+    io.out(`Volume ${JSON.stringify(id)} has no claim of node ${node.value}, so nothing was detached\n`);
+    hint(context, "if the provider still shows an attachment, remove it with the provider's tools");
+  } else io.out(`Volume ${JSON.stringify(id)} is detached from node ${node.value}\n`);
   return 0;
 }
 

@@ -105,6 +105,8 @@ describe.skipIf(!canRun)("a plugin on three nodes", { timeout: 120_000 }, () => 
     );
     expect(await cli("volume", "delete", "db")).toContain("volume in use: db");
     expect(await cli("volume", "detach", "db", "zz")).toContain('no node has the prefix "zz"');
+    const stranger = "00000000-0000-4000-8000-000000000000";
+    expect(await cli("volume", "detach", "db", stranger)).toContain("nothing was detached");
     await region.kill(node);
     killStrays(`-root\0${provider.root}`);
     await region.startAgent(node);
