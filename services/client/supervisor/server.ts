@@ -2,7 +2,6 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { createServer, type Server, Socket } from "node:net";
 import { dirname } from "node:path";
-import { setImmediate as nextIteration } from "node:timers/promises";
 import { assert, err, failureOf, ok, product, type Result } from "#core/base";
 import { watchFolder } from "#client/log";
 import { identify } from "#client/process";
@@ -25,10 +24,9 @@ import {
 } from "./protocol.ts";
 import { replacementCheck } from "./replaced-folder.ts";
 import { Run, type RunTools, type RunWatcher } from "./run.ts";
+import { StartTurns } from "./start-turns.ts";
 
 const RUNS_MAX = 10_000;
-/** The limit on concurrent starts. With hundreds at once, even the first answer would take many seconds. */
-const STARTS_MAX = 16;
 const CONNECTIONS_MAX = 16;
 /**
  * The interval at which runs are checked. Usually their end is noticed at once, because the folder is watched. The
@@ -62,9 +60,7 @@ export class Supervisor implements RunWatcher {
   readonly #ends: EndSync;
   #idleSinceMs = performance.now();
   #unchecked: string[] = [];
-  #startsUnderway = 0;
-  readonly #waitingStarts: (() => void)[] = [];
-  #latestTurn = Promise.resolve();
+  readonly #startTurns = new StartTurns();
   #isIdentityRecorded = false;
   #replacementChecks: (() => boolean)[] = [];
   #ticking: NodeJS.Timeout | undefined;
@@ -275,7 +271,7 @@ export class Supervisor implements RunWatcher {
 
   #startNew(request: RunRequest): Promise<Result<Run>> {
     const start = () => Run.start(this.#places.runs, request, this.#tools, this);
-    const starting = this.#inTurn(start).then((started) => {
+    const starting = this.#startTurns.run(start).then((started) => {
       this.#starting.delete(request.runId);
       if (started.ok) this.#runs.set(request.runId, started.value);
       return started;
@@ -284,23 +280,6 @@ export class Supervisor implements RunWatcher {
     // The task may have ended before its run was registered, so check it once the answer has been sent.
     void starting.then(() => setImmediate(() => this.#runs.get(request.runId)?.check()));
     return starting;
-  }
-
-  /** Runs `start` once fewer than `STARTS_MAX` starts are underway. */
-  async #inTurn<T>(start: () => Promise<T>): Promise<T> {
-    if (this.#startsUnderway < STARTS_MAX) this.#startsUnderway++;
-    else await new Promise<void>((resolve) => this.#waitingStarts.push(resolve));
-    // Starting a process blocks the event loop. Each start therefore gets its own turn, so that output is read and
-    // answers are sent in between.
-    this.#latestTurn = this.#latestTurn.then(() => nextIteration());
-    await this.#latestTurn;
-    try {
-      return await start();
-    } finally {
-      const next = this.#waitingStarts.shift();
-      if (next) next();
-      else this.#startsUnderway--;
-    }
   }
 
   #release(runId: string): Result<null> {
