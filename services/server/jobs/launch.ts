@@ -48,8 +48,8 @@ export async function dispatch(ports: StatePorts, request: Dispatch, priorityMax
   if (fault !== undefined) return err("invalid", fault);
   if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
     return err("bad_request", `job priority must be between [1, ${priorityMax}]`, { field: "Priority" });
-  if (idPrefix.length > PREFIX_LENGTH_MAX || /[\s\p{Cc}]/u.test(idPrefix)) {
-    const rule = `must have at most ${PREFIX_LENGTH_MAX} characters, and no spaces or control characters`;
+  if (idPrefix.length > PREFIX_LENGTH_MAX || /[\s\p{Cc}]|\/\.\.?\//u.test(idPrefix)) {
+    const rule = `must have at most ${PREFIX_LENGTH_MAX} characters, and no spaces, control characters, "/./" or "/../"`;
     return err("bad_request", `the template for the id ${rule}`, { field: "IdPrefixTemplate" });
   }
   const evaluationId = uuidFrom(ports.random);
