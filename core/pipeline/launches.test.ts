@@ -226,3 +226,14 @@ test("10,000 periodic jobs cost nothing until they are due, and then all of them
   for (let due = take(); due.length > 0; due = take()) for (const { jobId } of due) ids.add(jobId);
   expect(ids.size).toBe(10_000);
 });
+
+test("jobs with many expressions are loaded and launched in smaller batches", () => {
+  const region = new Region("2026-05-04T10:00:30Z");
+  for (let count = 0; count < 25; count++) region.register(`job-${count}`, { specs: Array(50).fill("* * * * *") });
+  const batches = () => [1, 2, 3].map(() => region.launches.takeDue(region.store, region.nowMs).length);
+  region.nowMs += 60_000;
+  expect(batches()).toEqual([10, 10, 5]);
+  region.launches = new Launches();
+  region.launches.start(region.store);
+  expect(batches()).toEqual([10, 10, 5]);
+});

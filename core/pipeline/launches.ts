@@ -6,8 +6,11 @@ import { dueLaunchMs, isLaunchEnding, rowKey, type Store } from "#core/store";
 /** The maximum number of launches in one log entry. */
 const AT_ONCE_MAX = 200;
 
-/** The maximum number of jobs that one call of `takeDue` loads, so that a new leader with many jobs does not stall. */
-const READ_MAX = 500;
+/**
+ * One call of `takeDue` loads jobs with about this many cron expressions, and returns launches with as many. Each
+ * expression takes up to 0.3 ms, and is evaluated again after every launch of its job.
+ */
+const EXPRESSIONS_MAX = 500;
 
 interface Next extends Omit<DueLaunch, "evaluationId"> {
   readonly key: string;
@@ -44,15 +47,18 @@ export class Launches {
    * that would overlap with tasks that are still ending stays due.
    */
   takeDue(store: Store, nowMs: number): Next[] {
-    for (const { namespace, id } of this.#unread.splice(0, READ_MAX)) this.update(store, namespace, id, nowMs);
+    this.#readSome(store, nowMs);
+    let expressions = 0;
     const [due, held]: [Next[], Next[]] = [[], []];
     for (let next = this.#heap.peek(); next !== undefined && next.launchMs <= nowMs; next = this.#heap.peek()) {
-      if (due.length === AT_ONCE_MAX) break;
+      if (due.length === AT_ONCE_MAX || expressions >= EXPRESSIONS_MAX) break;
       this.#heap.pop();
       if (this.#next.get(next.key) !== next) continue;
       this.#next.delete(next.key);
       const job = store.job(next.namespace, next.jobId);
-      (job && isLaunchEnding(store, job) ? held : due).push(next);
+      const isHeld = job !== undefined && isLaunchEnding(store, job);
+      if (!isHeld) expressions += expressionCountOf(job);
+      (isHeld ? held : due).push(next);
     }
     this.putBack(held);
     return due;
@@ -63,8 +69,23 @@ export class Launches {
     for (const launch of launches) if (!this.#next.has(launch.key)) this.#add(launch);
   }
 
+  #readSome(store: Store, nowMs: number): void {
+    let [count, expressions] = [0, 0];
+    for (const { namespace, id } of this.#unread) {
+      if (expressions >= EXPRESSIONS_MAX) break;
+      count++;
+      expressions += expressionCountOf(store.job(namespace, id));
+      this.update(store, namespace, id, nowMs);
+    }
+    this.#unread.splice(0, count);
+  }
+
   #add(next: Next): void {
     this.#next.set(next.key, next);
     this.#heap.push(next);
   }
+}
+
+function expressionCountOf(job: Job | undefined): number {
+  return Math.max(1, job?.periodic?.specs?.length ?? 0);
 }

@@ -190,22 +190,35 @@ function dayOfWeek(text: string): DayTest {
 
 /** Finds the first time after `after` that matches the expression, or undefined if there is none up to 2099. */
 export function nextCron(expression: CronExpression, after: CronTime): CronTime | undefined {
-  const { years, months, matchesDay } = expression;
-  let { year, month, day } = after;
-  for (let first = true; year <= YEAR_MAX; first = false) {
-    const isInMonth = (years?.has(year) ?? true) && months.has(month);
-    if (isInMonth && matchesDay(year, month, day)) {
-      const found = timeOnDay(expression, first ? after : undefined);
-      if (found !== undefined) return { year, month, day, ...found };
+  const { years, months } = expression;
+  // Months with the same length and first weekday have the same matching days. Without this memory, an expression that
+  // never matches would be tried on every day up to 2099.
+  const emptyKinds = new Set<number>();
+  let { year, month } = after;
+  for (let from: CronTime | undefined = after; year <= YEAR_MAX; from = undefined) {
+    if ((years?.has(year) ?? true) && months.has(month)) {
+      const kind = daysInMonth(year, month) * 7 + weekdayOf(daysFromCivil({ year, month, day: 1 }));
+      const found = emptyKinds.has(kind) ? undefined : timeInMonth(expression, year, month, from);
+      if (found) return found;
+      if (!from) emptyKinds.add(kind);
     }
-    // A month that the expression excludes is skipped as a whole.
-    if (isInMonth && day < daysInMonth(year, month)) {
-      day += 1;
-      continue;
-    }
-    day = 1;
     month = (month % 12) + 1;
     if (month === 1) year += 1;
+  }
+  return undefined;
+}
+
+function timeInMonth(
+  expression: CronExpression,
+  year: number,
+  month: number,
+  after: CronTime | undefined,
+): CronTime | undefined {
+  const lastDay = daysInMonth(year, month);
+  for (let day = after?.day ?? 1; day <= lastDay; day++) {
+    const found =
+      expression.matchesDay(year, month, day) && timeOnDay(expression, day === after?.day ? after : undefined);
+    if (found) return { year, month, day, ...found };
   }
   return undefined;
 }
