@@ -6,10 +6,20 @@ interface LastChange {
   readonly reason: string;
 }
 
+/** The hashes of what a rendering was made from. */
+interface Origin {
+  readonly inputs: string;
+  /** The Vault token, if the template names it. It is not part of `inputs`, which must match those of version 0.1.0. */
+  readonly token?: string | undefined;
+}
+
+interface Mark extends Origin {
+  readonly output: string;
+  readonly change?: LastChange | undefined;
+}
+
 /** For each template, a hash of the inputs of its last rendering, a hash of the output, and its last change. */
-export type TemplateMarks = Readonly<
-  Record<string, { readonly inputs: string; readonly output: string; readonly change?: LastChange | undefined }>
->;
+export type TemplateMarks = Readonly<Record<string, Mark>>;
 
 /**
  * Compares renderings with those of the previous agent. A template that contains the time or a random password has a
@@ -58,15 +68,16 @@ export class TemplateHistory {
 
   /**
    * Records a complete rendering. If neither the inputs nor the existing file have changed, the returned pass has the
-   * content of that file in place of the new output.
+   * content of that file in place of the new output. Without `existing`, the new output always counts.
    */
-  note(id: string, inputs: string, pass: Pass, existing: string | undefined, explain: () => LastChange): Pass {
+  note(id: string, origin: Origin, pass: Pass, existing: string | undefined, explain: () => LastChange): Pass {
     const mark = this.#marks[id];
-    if (this.hasInputs(id, inputs) && this.isLastOutput(id, existing)) return { ...pass, output: existing, writes: [] };
+    if (this.hasInputs(id, origin.inputs) && this.isLastOutput(id, existing))
+      return { ...pass, output: existing, writes: [] };
     const output = hashOf(pass.output);
     this.#marks = {
       ...this.#marks,
-      [id]: { inputs, output, change: output === mark?.output ? mark.change : explain() },
+      [id]: { ...origin, output, change: output === mark?.output ? mark.change : explain() },
     };
     return pass;
   }

@@ -17,6 +17,7 @@ import type { RenderSettings, Sandbox } from "./protocol.ts";
 import { isNodeTrouble } from "./retries.ts";
 
 type Answers = ReadonlyMap<string, Answer>;
+export type Environment = Readonly<Record<string, string>>;
 
 /** Renders templates. `TemplateRenderer` implements this with a worker process. */
 export interface Renderer {
@@ -24,8 +25,9 @@ export interface Renderer {
 }
 
 export interface RenderingOptions {
-  readonly environment: Readonly<Record<string, string>>;
+  readonly environment: Environment;
   readonly earlier?: TemplateMarks | undefined;
+  readonly isRunning?: boolean;
   readonly addresses: readonly NetworkAddress[];
   readonly variableScope?: VariableScope;
   readonly denied: readonly string[];
@@ -57,6 +59,13 @@ export class Renderings {
 
   last(id: string): CompleteRendering | undefined {
     return this.#last.get(id);
+  }
+
+  /** Whether the file of a template, or its next rendering, would have another Vault token than this environment. */
+  usesOtherToken(item: Item, environment: Environment): boolean {
+    const token = tokenHashOf(item, environment);
+    if (token === undefined || item.block.once) return false;
+    return token !== this.history.marks[item.id]?.token || token !== tokenHashOf(item, this.#options.environment);
   }
 
   /**
@@ -111,10 +120,14 @@ export class Renderings {
   #note(item: Item, pass: Pass, answers: Answers): Result<Pass> {
     const timeMs = this.#options.clock.nowMs();
     const inputs = hashOf([item.text.source, Array.from(answers.values(), encodeAnswer)]);
-    const existing = this.history.hasInputs(item.id, inputs) ? this.#readFile(item) : ok(undefined);
+    const { environment, isRunning } = this.#options;
+    // The `change_mode` of the `vault` block decides what a new token means for a task that runs.
+    const mayKeep = this.history.hasInputs(item.id, inputs) && (isRunning || !this.usesOtherToken(item, environment));
+    const existing = mayKeep ? this.#readFile(item) : ok(undefined);
     if (!existing.ok) return existing;
     const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
-    const noted = this.history.note(item.id, inputs, pass, existing.value, explain);
+    const origin = { inputs, token: tokenHashOf(item, environment) };
+    const noted = this.history.note(item.id, origin, pass, existing.value, explain);
     const references = new Map(Array.from(answers, ([name, answer]) => [name, new WeakRef(answer)]));
     this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers: references });
     return ok(noted);
@@ -133,6 +146,12 @@ export class Renderings {
     const content = readInside(this.#sandbox, destination);
     return content.ok || isNodeTrouble(content.failure) ? content : ok(undefined);
   }
+}
+
+/** A rendering does not report which variables it has read, so the source is searched for the name. */
+function tokenHashOf({ text }: Item, environment: Environment): string | undefined {
+  const token = environment["VAULT_TOKEN"];
+  return token !== undefined && text.source.includes("VAULT_TOKEN") ? hashOf(token) : undefined;
 }
 
 function answersTo(dependencies: readonly Dependency[], all: Answers): Answers {

@@ -7,8 +7,9 @@ import { ChangeScript, Template, type TemplateDraft, WaitConfig } from "#core/mo
 import { empty } from "#core/schema";
 import { type Answer, deniedByDefault } from "#core/template";
 import { systemFailure, writeInside } from "#client/confined";
-import { NodeBudget, TaskTemplates, TemplateRenderer } from "#client/template";
+import { NodeBudget, TaskTemplates, type TemplateMarks, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
+import type { TaskTemplatesOptions } from "./task-templates.ts";
 import type { AnswerDetails, OnAnswer, SourceWatch } from "./task-watches.ts";
 
 const renderer = new TemplateRenderer({ timeMs: 10_000, memoryMib: 256 });
@@ -34,6 +35,13 @@ class Play {
   /** Writes fail with a full disk for the files whose path ends with this string. */
   fullFor: string | undefined;
   refusals = 0;
+  /** The marks that were last reported for storing. */
+  marks: TemplateMarks | undefined;
+  readonly #options: Partial<TaskTemplatesOptions>;
+
+  constructor(options: Partial<TaskTemplatesOptions> = {}) {
+    this.#options = options;
+  }
 
   async start(...blocks: Partial<Template>[]): Promise<this> {
     const tell = (line: string): void => void this.lines.push(line.replaceAll(root, "ROOT"));
@@ -70,8 +78,10 @@ class Play {
         restart: (environment) => tell(`restart ${JSON.stringify(Object.fromEntries(environment))}`),
         signal: (signal) => tell(`signal ${signal}`),
         runScript: ({ command }) => tell(`script ${command}`),
+        delivered: (marks) => (this.marks = marks),
         failed: tell,
       },
+      ...this.#options,
     });
     if (!prepared.ok) throw new Error(prepared.failure.message);
     this.templates = prepared.value;
@@ -373,4 +383,22 @@ test("an event names the destination if one of several templates fails", async (
     "The template for local/b has failed",
     expect.stringContaining("(dynamic): parse"),
   ]);
+});
+
+test("a new Vault token reaches the templates that name it when the task starts, and not while it runs", async () => {
+  const blocks = [
+    { embeddedTmpl: '{{ env "VAULT_TOKEN" }}', destPath: "local/token" },
+    { embeddedTmpl: "{{ sprig_randInt 0 1000000000 }}", destPath: "local/random" },
+  ];
+  const [old, environment] = [{ VAULT_TOKEN: "old" }, { VAULT_TOKEN: "new" }];
+  const first = await new Play({ environment: old }).start(...blocks);
+  await first.next(1);
+  const random = written("local/random");
+  const resumed = await new Play({ environment, earlier: first.marks, isRunning: true }).start(...blocks);
+  expect([await resumed.next(1), written("local/token")]).toEqual([["ready {}"], "old"]);
+  const restarted = await new Play({ environment, earlier: resumed.marks }).start(...blocks);
+  await restarted.next(1);
+  expect([written("local/token"), written("local/random")]).toEqual(["new", random]);
+  const outdated = [first, resumed, restarted].map(({ templates }) => templates.usesOtherToken(environment));
+  expect(outdated).toEqual([true, true, false]);
 });

@@ -20,7 +20,7 @@ import { type Item, memberOf, readItems } from "./items.ts";
 import { type OutputOptions, writeOutput } from "./outputs.ts";
 import { PassSizes } from "./pass-sizes.ts";
 import type { Sandbox } from "./protocol.ts";
-import { type RenderingOptions, Renderings } from "./renderings.ts";
+import { type Environment, type RenderingOptions, Renderings } from "./renderings.ts";
 import { delayText, isNodeTrouble, RenderRetries, RETRIES_BEFORE_START, retryPauseMs } from "./retries.ts";
 import type { TemplateSettings } from "./settings.ts";
 import { ANONYMOUS_TEXT, expiryText, refusalText, statusOf } from "./status.ts";
@@ -157,6 +157,11 @@ export class TaskTemplates {
   /** Notes that the task starts with the newest files, so that it needs no restart or signal for earlier changes. */
   starting(): void {
     this.#starts++;
+  }
+
+  /** Whether the templates must be prepared anew before the task starts with this environment. */
+  usesOtherToken(environment: Environment): boolean {
+    return [...this.#items.values()].some((item) => this.#renderings.usesOtherToken(item, environment));
   }
 
   /** Returns the status without letting many requests block the agent. */

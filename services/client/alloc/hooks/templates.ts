@@ -21,7 +21,9 @@ export const templates: TaskHook<TemplateMarks> = {
   run(context, memory) {
     const rendersAgain = (context.task.restartPolicy ?? context.group.restartPolicy)?.renderTemplates === true;
     const session = sessions.get(context.signal);
-    if (session?.isReady && !rendersAgain) return session.forNextStart();
+    // A session keeps the environment that it was opened with, in which the Vault token may have been revoked since.
+    const isOutdated = session?.active?.usesOtherToken(context.scope().env);
+    if (session?.isReady && !rendersAgain && !isOutdated) return session.forNextStart();
     return replaceSession(context, memory).open(rendersAgain ? undefined : memory.state, false);
   },
   resume: (context, memory) => void takeOver(context, memory),
