@@ -15,6 +15,11 @@ interface Origin {
 
 interface Mark extends Origin {
   readonly output: string;
+  /**
+   * Holds the hash of the output in a stored mark while the task still has to be told of it. `output` is then empty, so
+   * that version 0.1.0, which does not know this field, finds a change too.
+   */
+  readonly untoldOutput?: string;
   readonly change?: LastChange | undefined;
 }
 
@@ -29,13 +34,28 @@ export type TemplateMarks = Readonly<Record<string, Mark>>;
 export class TemplateHistory {
   readonly #earlier: TemplateMarks;
   #marks: TemplateMarks;
-  /** The marks at the latest time when the task had been told of all changes. */
-  #told: TemplateMarks;
+  /** The marks of the files on disk. They lag behind `#marks` until a rendering has been written. */
+  readonly #written = new Map<string, Mark>();
+  readonly #untold = new Set<string>();
 
   constructor(earlier: TemplateMarks) {
+    for (const [id, { untoldOutput, ...mark }] of Object.entries(earlier)) {
+      this.#written.set(id, { ...mark, output: untoldOutput ?? mark.output });
+      if (untoldOutput !== undefined) this.#untold.add(id);
+    }
     this.#earlier = earlier;
-    this.#marks = earlier;
-    this.#told = earlier;
+    this.#marks = Object.fromEntries(this.#written);
+  }
+
+  /** The marks from which the next agent learns what the files contain, and which of them are news to the task. */
+  get marksToStore(): TemplateMarks {
+    const stored = (id: string, mark: Mark): Mark =>
+      this.#untold.has(id) ? { ...mark, output: "", untoldOutput: mark.output } : mark;
+    return Object.fromEntries(Array.from(this.#written, ([id, mark]) => [id, stored(id, mark)]));
+  }
+
+  get hasUntold(): boolean {
+    return this.#untold.size > 0;
   }
 
   get marks(): TemplateMarks {
@@ -47,15 +67,22 @@ export class TemplateHistory {
   }
 
   hasChanged(id: string): boolean {
-    return this.wasRendered(id) && this.#earlier[id]?.output !== this.#marks[id]?.output;
+    return this.wasRendered(id) && this.isUntold(id);
   }
 
-  noteTold(): void {
-    this.#told = this.#marks;
+  noteWritten(id: string): void {
+    const mark = this.#marks[id];
+    if (mark === undefined) return;
+    if (mark.output !== this.#written.get(id)?.output) this.#untold.add(id);
+    this.#written.set(id, mark);
+  }
+
+  noteTold(isTold: (id: string) => boolean): void {
+    for (const id of this.#untold) if (isTold(id)) this.#untold.delete(id);
   }
 
   isUntold(id: string): boolean {
-    return this.#told[id]?.output !== this.#marks[id]?.output;
+    return this.#untold.has(id);
   }
 
   hasInputs(id: string, inputs: string): boolean {

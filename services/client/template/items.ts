@@ -70,7 +70,7 @@ export function memberOf({ id, block }: Item, settings: TemplateSettings): SetMe
   return { id, change: changeOf(block), splayMs: splayNs / NS_PER_MS, isOnce, wait: waitOf(block, settings) };
 }
 
-function changeOf({ changeMode, changeSignal, changeScript }: Template): Change {
+export function changeOf({ changeMode, changeSignal, changeScript }: Template): Change {
   if (changeMode === "noop") return { mode: "noop" };
   if (changeMode === "signal") return { mode: "signal", signal: changeSignal };
   if (changeMode !== "script" || changeScript === null) return { mode: "restart" };

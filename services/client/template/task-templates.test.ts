@@ -35,6 +35,8 @@ class Play {
   /** Writes fail with a full disk for the files whose path ends with this string. */
   fullFor: string | undefined;
   refusals = 0;
+  /** Scripts run until this promise resolves. */
+  scriptEnd: Promise<void> | undefined;
   /** The marks that were last reported for storing. */
   marks: TemplateMarks | undefined;
   readonly #options: Partial<TaskTemplatesOptions>;
@@ -77,7 +79,10 @@ class Play {
         warn: tell,
         restart: (environment) => tell(`restart ${JSON.stringify(Object.fromEntries(environment))}`),
         signal: (signal) => tell(`signal ${signal}`),
-        runScript: ({ command }) => tell(`script ${command}`),
+        runScript: ({ command }) => {
+          tell(`script ${command}`);
+          return this.scriptEnd;
+        },
         delivered: (marks) => (this.marks = marks),
         failed: tell,
       },
@@ -401,4 +406,59 @@ test("a new Vault token reaches the templates that name it when the task starts,
   expect([written("local/token"), written("local/random")]).toEqual(["new", random]);
   const outdated = [first, resumed, restarted].map(({ templates }) => templates.usesOtherToken(environment));
   expect(outdated).toEqual([true, true, false]);
+});
+
+const keyBlock = (key: string, block: Partial<Template> = {}): Partial<Template> => ({
+  embeddedTmpl: `{{ key "${key}" }}`,
+  destPath: `local/${key}`,
+  ...block,
+});
+
+/** Gives values to keys, waits until they are rendered, and returns what the task has been told. */
+async function toldAfter(play: Play, values: Record<string, string>): Promise<string[]> {
+  if (play.templates.status("t").some(({ renderings }) => renderings === 0)) await play.next(1);
+  for (const [key, text] of Object.entries(values)) play.say(`kv.block(${key})`, value(text));
+  await play.templates.renderNow("t");
+  return play.lines.splice(0).filter((line) => !/^(watch|ready)/.test(line));
+}
+
+/** Stops the templates as the end of an agent does, and starts them from the stored marks. */
+function takeOver(play: Play, ...blocks: Partial<Template>[]): Promise<Play> {
+  play.templates.stop();
+  return new Play({ earlier: JSON.parse(JSON.stringify(play.marks ?? {})), isRunning: true }).start(...blocks);
+}
+
+test.each([
+  ["1", ["restart {}"]],
+  ["2", ["signal SIGHUP"]],
+])("the next agent knows what a task was told while another change waited (value %s)", async (now, expected) => {
+  const signalled = keyBlock("b", { changeMode: "signal", changeSignal: "SIGHUP" });
+  const play = await new Play().start(keyBlock("a"), { ...signalled, splayNs: 3e12 });
+  await toldAfter(play, { a: "1", b: "1" });
+  expect(await toldAfter(play, { b: "2" })).toEqual([]);
+  expect(await toldAfter(play, { a: "2" })).toEqual(["restart {}"]);
+  const next = await takeOver(play, keyBlock("a"), signalled);
+  expect(await toldAfter(next, { a: now, b: "2" })).toEqual(expected);
+});
+
+test("the next agent does not restart a task that has started during the splay", async () => {
+  const play = await new Play().start(keyBlock("a", { splayNs: 3e12 }));
+  await toldAfter(play, { a: "1" });
+  await toldAfter(play, { a: "2" });
+  play.templates.starting();
+  await play.time.pass(0);
+  expect(await toldAfter(await takeOver(play, keyBlock("a")), { a: "2" })).toEqual([]);
+});
+
+test("the next agent repeats an interrupted first script once, and keeps generated values", async () => {
+  const changeScript = empty(ChangeScript, { command: "load", runOnFirstRender: true });
+  const random = { embeddedTmpl: "{{ sprig_randInt 0 1000000000 }}", destPath: "local/random", once: true };
+  const blocks = [keyBlock("a", { changeMode: "script", changeScript }), random];
+  const play = await new Play().start(...blocks);
+  play.scriptEnd = new Promise(() => undefined);
+  expect(await toldAfter(play, { a: "1" })).toEqual(["script load"]);
+  const generated = written("local/random");
+  const next = await takeOver(play, ...blocks);
+  expect([await toldAfter(next, { a: "1" }), written("local/random")]).toEqual([["script load"], generated]);
+  expect(await toldAfter(await takeOver(next, ...blocks), { a: "1" })).toEqual([]);
 });

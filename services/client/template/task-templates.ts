@@ -13,10 +13,10 @@ import {
   TemplateSet,
   withoutSecrets,
 } from "#core/template";
-import { Deliveries } from "./deliveries.ts";
+import { Deliveries, deliveryKey } from "./deliveries.ts";
 import { FileWatches } from "./file-watches.ts";
 import type { TemplateMarks } from "./history.ts";
-import { type Item, memberOf, readItems } from "./items.ts";
+import { changeOf, type Item, memberOf, readItems } from "./items.ts";
 import { type OutputOptions, writeOutput } from "./outputs.ts";
 import { PassSizes } from "./pass-sizes.ts";
 import type { Sandbox } from "./protocol.ts";
@@ -39,10 +39,7 @@ export interface TemplateObserver {
   runScript(script: ChangeCommand): void | Promise<void>;
   /** Returns the reason why the task cannot be told of changes at the moment, if there is one. */
   obstacle?(): string | undefined;
-  /**
-   * Reports that the task has been told of all changes. The marks must be stored, so that a restarted agent can tell
-   * what has changed since.
-   */
+  /** Reports the marks to store, from which a restarted agent learns what the task has not been told yet. */
   delivered?(marks: TemplateMarks): void;
   /** The task must be stopped because a template failed. No other method is called afterwards. */
   failed(message: string): void;
@@ -157,6 +154,9 @@ export class TaskTemplates {
   /** Notes that the task starts with the newest files, so that it needs no restart or signal for earlier changes. */
   starting(): void {
     this.#starts++;
+    this.#deliveries.keepOnlyScripts();
+    // This may be called from `ready`, before the actions of the same round have been added.
+    queueMicrotask(() => this.#renderings.history.hasUntold && this.#tellDelivered());
   }
 
   /** Whether the templates must be prepared anew before the task starts with this environment. */
@@ -322,11 +322,13 @@ export class TaskTemplates {
     const pauseMs = this.#renderRetries.pauseMs(passes, this.#hasStarted, warn);
     // The round stays open, so that new values cannot cut the pause short, and related files still change together.
     if (pauseMs !== undefined) return void this.#after(pauseMs, () => void this.#update(ids));
+    const { history } = this.#renderings;
     const written = new Map<string, Result<Pass>>();
     for (const [id, pass] of passes) await this.#inTurn(() => written.set(id, this.#write(id, pass)));
     await this.#inTurn(() => {
       this.#isRendering = false;
       const hadStarted = this.#hasStarted;
+      for (const [id, pass] of written) if (pass.ok && pass.value.output !== undefined) history.noteWritten(id);
       this.#carryOut(this.#set.settle(written));
       if (hadStarted) this.#tellAvailable();
       this.#tellDelivered();
@@ -402,9 +404,9 @@ export class TaskTemplates {
       case "ready":
         return observer.ready(this.added);
       case "restart":
-        return this.#unlessStarted("restart", effect.splayMs, () => observer.restart(this.added));
+        return this.#deliveries.add("restart", effect.splayMs, () => observer.restart(this.added));
       case "signal":
-        return this.#unlessStarted(`signal ${effect.signal}`, effect.splayMs, () => observer.signal(effect.signal));
+        return this.#deliveries.add(`signal ${effect.signal}`, effect.splayMs, () => observer.signal(effect.signal));
       case "script":
         return this.#deliveries.add(`script ${effect.id}`, effect.splayMs, () => observer.runScript(effect.script));
     }
@@ -420,21 +422,13 @@ export class TaskTemplates {
     this.#options.observer.warn(this.#clean(`The template for ${file} has failed`));
   }
 
-  /** Calls `act` after the splay, unless the task has started in the meantime and so already has the newest files. */
-  #unlessStarted(key: string, splayMs: number, act: () => void | Promise<void>): void {
-    const starts = this.#starts;
-    this.#deliveries.add(key, splayMs, () => (starts === this.#starts ? act() : undefined));
-  }
-
-  /**
-   * Reports the marks once the task has been told of every change. If the agent dies before that, the next agent finds
-   * the older marks and tells the task.
-   */
+  /** Reports the marks. A template counts as told once its own action is over, however long those of others take. */
   #tellDelivered(): void {
-    if (this.#unwritten.size > 0) return;
-    if (!this.#set.isReady || !this.#deliveries.isIdle || this.#isRendering || this.#hasEnded) return;
-    this.#renderings.history.noteTold();
-    this.#options.observer.delivered?.(this.#renderings.history.marks);
+    if (!this.#set.isReady || this.#hasEnded) return;
+    const { history } = this.#renderings;
+    const { pending } = this.#deliveries;
+    history.noteTold((id) => !pending.has(deliveryKey(id, changeOf((this.#items.get(id) as Item).block))));
+    this.#options.observer.delivered?.(history.marksToStore);
   }
 
   /**
