@@ -427,7 +427,9 @@ export class TaskTemplates {
     if (!this.#set.isReady || this.#hasEnded) return;
     const { history } = this.#renderings;
     const { pending } = this.#deliveries;
-    history.noteTold((id) => !pending.has(deliveryKey(id, changeOf((this.#items.get(id) as Item).block))));
+    const owed = [...this.#items.values()].filter(({ id, block }) => pending.has(deliveryKey(id, changeOf(block))));
+    const owedIds = new Set(owed.map(({ id }) => id));
+    history.noteTold((id) => !owedIds.has(id));
     this.#options.observer.delivered?.(history.marksToStore);
   }
 
