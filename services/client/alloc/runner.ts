@@ -12,16 +12,14 @@ import {
   type TaskSpec,
 } from "#core/runner";
 import type { Driver, TaskAddress } from "#client/driver/contract";
-import { allocPlaces } from "#client/task";
 import { Ages } from "./ages.ts";
 import type { AllocEnvironment, AllocObserver, AllocReport, GroupInJob } from "./contract.ts";
 import { earliestExitFirst, isRecovery, Setbacks } from "./exit-order.ts";
 import { HealthJudge } from "./health-judge.ts";
 import { openHooks } from "./hooks/abandoned.ts";
-import type { HookResult } from "./hooks/contract.ts";
+import { runAllocHooks } from "./hooks/alloc-hooks.ts";
 import type { HookRunner } from "./hooks/hook-runner.ts";
-import { hookList } from "./hooks/list.ts";
-import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
+import { SharedRun } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
 import { healthRulesOf, rulesOf, specsOf } from "./rules.ts";
@@ -470,7 +468,7 @@ export class AllocRunner {
       timers: this.#timers,
       setbacks: new Setbacks(this.#timers, () => this.#tasks.values()),
       hooks: this.#hooks,
-      allocHooks: new SharedRun((all) => this.#runHooks(all)),
+      allocHooks: new SharedRun((all) => runAllocHooks(host, all)),
       proxies: this.proxies,
       inJob: () => this.#inJob(),
       machine: this.#machine,
@@ -478,13 +476,6 @@ export class AllocRunner {
       recovered: (task) => this.#transition(() => this.#machine.recovered(task, this.#nowMs)),
     };
     return new Map([...this.#machine.tasks].map((machine) => [machine.spec.name, new TaskRunner(machine, host)]));
-  }
-
-  #runHooks(all: Waiter): Promise<HookResult> {
-    const [environment, hooks] = [this.#environment, this.#hooks];
-    const places = allocPlaces(environment.allocDirectory, this.#allocation.id);
-    const needed = hookList.alloc.filter((hook) => hook.isNeeded(this.#inJob(), environment));
-    return hooks.run(needed, "", () => ({ ...this.#inJob(), ...all, environment, places, added: hooks.added() }));
   }
 
   /** Undoes the hooks after the last task has ended, and after the drivers have removed the containers that used them. */
