@@ -96,6 +96,7 @@ export class AllocRunner {
       due: hooks.changed,
     });
     this.#hooks = parts.hooks;
+    this.#hooks.reconcile({ ...this.#inJob(), environment, machine: this.#machine });
     this.#tasks = this.#createTasks();
     const ports = { clock: environment.clock, timers: this.#timers, transition: this.#transition.bind(this) };
     const stopIfUnwanted = (): void => this.stopIfUnwanted();

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { join } from "node:path";
-import { err, type Logger, ok, type Result } from "#core/base";
+import { err, failureOf, type Logger, ok, type Result } from "#core/base";
 import { areRivalUses, type VolumeUse } from "#core/model";
 import { readOrSetAside, writeChecked } from "#client/state";
 
@@ -66,13 +66,21 @@ export class VolumeHolders {
     return this.#save();
   }
 
-  release(allocId: string): Result<void> {
-    this.#uses.delete(allocId);
+  /**
+   * A failure to write is ignored, because a full disk must not prevent the cleanup that frees it. If the file still names
+   * an allocation that has ended, the next agent releases its volumes again.
+   */
+  release(allocId: string): void {
+    if (!this.#uses.delete(allocId)) return;
     this.#events.emit("released");
-    return this.#save();
+    this.#save();
   }
 
   #save(): Result<void> {
-    return writeChecked(this.#path, VERSIONS.current, [...this.#uses]);
+    try {
+      return writeChecked(this.#path, VERSIONS.current, [...this.#uses]);
+    } catch (cause) {
+      return err("io", `cannot write ${this.#path}: ${failureOf(cause).message}`);
+    }
   }
 }

@@ -1,5 +1,5 @@
 import type { Logger, Result } from "#core/base";
-import type { EventDraft } from "#core/runner";
+import type { AllocMachine, EventDraft } from "#core/runner";
 import type { Owner } from "#client/confined";
 import type { Driver, LaunchRequest } from "#client/driver/contract";
 import type { TaskSockets } from "#client/sockets";
@@ -109,7 +109,17 @@ export interface Hook<Subject, Context, State> {
   undo?(state: State, context: UndoContext): Promise<Result<void>>;
 }
 
-export type AllocHook<State = unknown> = Hook<GroupInJob, AllocContext, State>;
+/** An allocation as its runner finds it, before anything has run under this agent. */
+export interface FoundAlloc extends GroupInJob {
+  readonly environment: AllocEnvironment;
+  readonly machine: Pick<AllocMachine, "tasks" | "isDone">;
+}
+
+export interface AllocHook<State = unknown> extends Hook<GroupInJob, AllocContext, State> {
+  /** Corrects what the node has stored about the hook's work outside the journal, which may be outdated or lost. */
+  reconcile?(found: FoundAlloc): void;
+}
+
 export type TaskHook<State = unknown> = Hook<TaskInJob, TaskContext, State>;
 
 export interface HookList {

@@ -3,6 +3,7 @@ import { bootId } from "#client/process";
 import type {
   Additions,
   AllocHook,
+  FoundAlloc,
   Hook,
   HookList,
   HookMemory,
@@ -66,6 +67,11 @@ export class HookRunner {
       if (!result.ok) return result;
     }
     return ok({});
+  }
+
+  /** Call this before any hook runs. */
+  reconcile(found: FoundAlloc): void {
+    for (const hook of this.#list.alloc) if (hook.isNeeded(found, found.environment)) hook.reconcile?.(found);
   }
 
   /** Continues a hook for a task that this agent has taken over. */

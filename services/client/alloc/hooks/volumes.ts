@@ -30,7 +30,10 @@ export const holdVolumes: AllocHook<true> = {
     const held = saved.ok ? await holders.acquire(allocation.id, uses, signal) : saved;
     return held.ok ? ok({}) : hookFailure(held.failure);
   },
-  undo: async (_state, { allocId, environment }) => environment?.volumes.holders.release(allocId) ?? ok(undefined),
+  reconcile({ allocation, environment, machine }) {
+    if (machine.isDone) environment.volumes.holders.release(allocation.id);
+  },
+  undo: async (_state, { allocId, environment }) => ok(environment?.volumes.holders.release(allocId)),
 };
 
 /** Finds the paths of a task's volumes before every start, because a plugin may have to restore them after a reboot. */

@@ -1,0 +1,81 @@
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { ok, orThrow } from "#core/base";
+import { Allocation, type TaskGroup, VolumeRequest } from "#core/model";
+import { empty } from "#core/schema";
+import type { Driver, RunWatcher } from "#client/driver/contract";
+import { allocEnvironment, ManualTime, MemoryLogger } from "#test/clients";
+import { sampleGroup, sampleJob, sampleNode } from "#test/models";
+import { AllocRunner } from "../runner.ts";
+import { AllocStore } from "../store.ts";
+
+const FIRST = "11111111-0000-4000-8000-000000000000";
+const volumes = {
+  data: empty(VolumeRequest, { name: "data", type: "host", source: "data", accessMode: "single-node-single-writer" }),
+};
+
+let folder: string;
+let time: ManualTime;
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), "drover-held-"));
+  time = new ManualTime();
+  await time.pass(1_000);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** Returns a driver whose tasks run until they get a signal. */
+function obedientDriver(): Partial<Driver> {
+  const watchers = new Map<string, RunWatcher>();
+  const watch = (runId: string, watcher: RunWatcher) => (watchers.set(runId, watcher), { pid: 1 });
+  return {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: async ({ runId }, watcher) => ({ ok: true, ...watch(runId, watcher) }),
+    recover: async (runId, watcher) => ok(watch(runId, watcher)),
+    signal: async (runId) => ok(watchers.get(runId)?.exited({ code: 0, signal: 0, oomKilled: false })),
+    release: async () => undefined,
+  };
+}
+
+/** Starts an agent that knows only what is on disk. Its `run` begins an allocation or takes it over. */
+function agent() {
+  const logger = new MemoryLogger();
+  const surroundings = { folder, driver: obedientDriver(), time, boot: "first", node: sampleNode(1), logger };
+  const environment = allocEnvironment(surroundings);
+  const { holders } = environment.volumes;
+  orThrow(holders.load(logger));
+  const store = new AllocStore({ stateDirectory: folder, timers: time, logger });
+  const stored = orThrow(store.readAll());
+  async function run(id: string, group: Partial<TaskGroup> = { volumes }): Promise<AllocRunner> {
+    const job = sampleJob({ taskGroups: [sampleGroup(group)] });
+    const known = { id, name: "web.web[0]", taskGroup: "web", job };
+    const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
+    const progress = stored.find((each) => each.allocation.id === id)?.progress;
+    const runner = orThrow(AllocRunner.create(allocation, environment, store, { changed: () => undefined }, progress));
+    if (progress === undefined) store.writeAllocation(allocation);
+    if (progress === undefined) runner.begin();
+    else if (!runner.isDone) runner.resume();
+    await time.pass(1_000);
+    return runner;
+  }
+  return { holders, run };
+}
+
+async function stop(runner: AllocRunner): Promise<void> {
+  runner.stop(true);
+  await time.pass(1_000);
+}
+
+test("an allocation can be removed, and its volume stays free, if the release cannot be written", async () => {
+  const runner = await agent().run(FIRST);
+  mkdirSync(join(folder, "volume-holders.json.new"));
+  await stop(runner);
+  expect(await runner.undoHooks()).toEqual(ok(undefined));
+  runner.detach();
+  const next = agent();
+  expect(next.holders.holderOf("data")).toBe(FIRST);
+  await next.run(FIRST);
+  expect(next.holders.holderOf("data")).toBeUndefined();
+});
