@@ -33,3 +33,22 @@ test("a missing folder of allocations is logged and does not end the agent", asy
   expect(await garbage.collect()).toBe(0);
   expect(logger.lines).toEqual([expect.stringContaining("cannot measure the disk")]);
 });
+
+test.each(["collect", "collectAll"] as const)("%s passes over allocations that cannot be removed", async (method) => {
+  const ended = new Set(["stuck-1", "stuck-2", "plain-1", "plain-2", "plain-3"]);
+  const allocations = {
+    size: 5,
+    get endedIds() {
+      return [...ended];
+    },
+    destroy: async (id: string) => id.startsWith("plain") && ended.delete(id),
+  };
+  const garbage = new GarbageCollector({
+    config: { ...defaultGarbage, maxAllocs: 0, parallelDestroys: 2 },
+    allocations: allocations as unknown as Allocations,
+    allocDirectory: tmpdir(),
+    timers: new ManualTime(),
+    logger: new MemoryLogger(),
+  });
+  expect(await garbage[method]()).toBe(3);
+});

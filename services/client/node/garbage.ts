@@ -38,37 +38,39 @@ export class GarbageCollector {
 
   /** Removes finished allocations until no limit is exceeded, and returns how many it removed. */
   async collect(): Promise<number> {
+    const kept = new Set<string>();
     let removed = 0;
     for (;;) {
       const reason = this.#reason();
-      const batch = reason === undefined ? [] : this.#oldest();
+      const batch = reason === undefined ? [] : this.#oldest(kept);
       if (reason === undefined || batch.length === 0) return removed;
-      if (removed === 0) this.#options.logger.log("info", `collecting finished allocations: ${reason}`);
-      const count = await this.#destroy(batch);
-      // Nothing was removed, for example because another call is already removing these allocations. Retrying at once
-      // would starve the event loop, so that call could never finish.
-      if (count === 0) return removed;
-      removed += count;
+      if (removed === 0 && kept.size === 0)
+        this.#options.logger.log("info", `collecting finished allocations: ${reason}`);
+      removed += await this.#destroy(batch, kept);
     }
   }
 
   /** Removes all finished allocations, for `system gc` and `client/gc`. */
   async collectAll(): Promise<number> {
+    const kept = new Set<string>();
     let removed = 0;
-    for (let batch = this.#oldest(); batch.length > 0; batch = this.#oldest()) {
-      const count = await this.#destroy(batch);
-      if (count === 0) break;
-      removed += count;
-    }
+    for (let batch = this.#oldest(kept); batch.length > 0; batch = this.#oldest(kept))
+      removed += await this.#destroy(batch, kept);
     return removed;
   }
 
-  #oldest(): readonly string[] {
-    return this.#options.allocations.endedIds.slice(0, this.#options.config.parallelDestroys);
+  #oldest(kept: ReadonlySet<string>): readonly string[] {
+    const { allocations, config } = this.#options;
+    return allocations.endedIds.filter((id) => !kept.has(id)).slice(0, config.parallelDestroys);
   }
 
-  async #destroy(batch: readonly string[]): Promise<number> {
+  /**
+   * Adds the allocations that were not removed to `kept`, so that they wait for the next collection. Retrying them at once
+   * would starve the event loop, and stopping at them would leave all younger ones on the disk.
+   */
+  async #destroy(batch: readonly string[], kept: Set<string>): Promise<number> {
     const done = await Promise.all(batch.map((id) => this.#options.allocations.destroy(id)));
+    for (const [index, id] of batch.entries()) if (!done[index]) kept.add(id);
     return done.filter(Boolean).length;
   }
 
