@@ -115,7 +115,12 @@ export interface FoundAlloc extends GroupInJob {
   readonly machine: Pick<AllocMachine, "tasks" | "isDone">;
 }
 
-export interface AllocHook<State = unknown> extends Hook<GroupInJob, AllocContext, State> {
+export interface AllocHookContext extends AllocContext {
+  /** Whether only poststop tasks are left to start. No stop aborts `signal` then, so a hook must not begin a long wait. */
+  readonly haveMainTasksEnded: boolean;
+}
+
+export interface AllocHook<State = unknown> extends Hook<GroupInJob, AllocHookContext, State> {
   /** Corrects what the node has stored about the hook's work outside the journal, which may be outdated or lost. */
   reconcile?(found: FoundAlloc): void;
 }

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { ok, shortId } from "#core/base";
+import { err, ok, shortId } from "#core/base";
 import { events } from "#core/runner";
 import { fetchDisk, type Received, stagingOf } from "#client/migration";
 import { removeTree } from "#client/task";
@@ -13,6 +13,9 @@ export const diskMigration: AllocHook<string> = {
   run(context, memory) {
     // The data has come from an allocation on this node, or an earlier agent has fetched it.
     if (existsSync(context.places.root)) return ok({});
+    // A poststop task must not start without the data either, because the next allocation would inherit its empty folders.
+    if (context.haveMainTasksEnded)
+      return err("cancelled", "the main tasks have ended before the data of the previous allocation arrived");
     const saved = memory.save(stagingOf(context.places.root));
     return saved.ok ? migrate(context) : { ok: false, failure: { ...saved.failure, recoverable: true } };
   },

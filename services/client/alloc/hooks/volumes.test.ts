@@ -3,15 +3,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ok, orThrow } from "#core/base";
-import { Allocation, type TaskGroup, VolumeRequest } from "#core/model";
+import { Allocation, EphemeralDisk, type TaskGroup, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import type { Driver, RunWatcher } from "#client/driver/contract";
 import { allocEnvironment, ManualTime, MemoryLogger } from "#test/clients";
-import { sampleGroup, sampleJob, sampleNode } from "#test/models";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 import { AllocRunner } from "../runner.ts";
 import { AllocStore } from "../store.ts";
 
 const FIRST = "11111111-0000-4000-8000-000000000000";
+const SECOND = "22222222-0000-4000-8000-000000000000";
+const withPoststop = [sampleTask(), sampleTask({ name: "after", lifecycle: { hook: "poststop", sidecar: false } })];
 const volumes = {
   data: empty(VolumeRequest, { name: "data", type: "host", source: "data", accessMode: "single-node-single-writer" }),
 };
@@ -50,7 +52,7 @@ function agent() {
   const stored = orThrow(store.readAll());
   async function run(id: string, group: Partial<TaskGroup> = { volumes }): Promise<AllocRunner> {
     const job = sampleJob({ taskGroups: [sampleGroup(group)] });
-    const known = { id, name: "web.web[0]", taskGroup: "web", job };
+    const known = { id, name: "web.web[0]", taskGroup: "web", job, previousAllocation: id === SECOND ? FIRST : "" };
     const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
     const progress = stored.find((each) => each.allocation.id === id)?.progress;
     const runner = orThrow(AllocRunner.create(allocation, environment, store, { changed: () => undefined }, progress));
@@ -78,4 +80,26 @@ test("an allocation can be removed, and its volume stays free, if the release ca
   expect(next.holders.holderOf("data")).toBe(FIRST);
   await next.run(FIRST);
   expect(next.holders.holderOf("data")).toBeUndefined();
+});
+
+test.each([
+  ["a volume", { volumes }],
+  ["its data", { ephemeralDisk: empty(EphemeralDisk, { migrate: true, sizeMb: 10 }) }],
+])("an allocation that is stopped while it waits for %s ends without its poststop task", async (_, group) => {
+  const { run } = agent();
+  await run(FIRST);
+  const waiting = await run(SECOND, { ...group, tasks: withPoststop });
+  expect(waiting.report.status.status).toBe("pending");
+  await stop(waiting);
+  await expect.poll(() => waiting.isDone, { timeout: 3_000 }).toBe(true);
+  expect(waiting.report.taskStates["after"]?.startedAtMs ?? 0).toBe(0);
+  expect(waiting.report.taskStates["after"]?.events?.at(-1)?.displayMessage).toContain("the main tasks have ended");
+});
+
+test("a poststop task runs with the volume that its allocation holds", async () => {
+  const { run, holders } = agent();
+  const runner = await run(FIRST, { volumes, tasks: withPoststop });
+  await run(SECOND);
+  await stop(runner);
+  expect([runner.report.taskStates["after"]?.state, holders.holderOf("data")]).toEqual(["running", FIRST]);
 });

@@ -22,6 +22,11 @@ export const holdVolumes: AllocHook<true> = {
     const { holders } = environment.volumes;
     const uses = hostVolumeRequests(group).map((request) => useOf(allocation, request));
     const rival = holders.rivalOf(allocation.id, uses);
+    if (rival !== undefined && context.haveMainTasksEnded)
+      return err(
+        "conflict",
+        `the main tasks have ended, and allocation ${shortId(rival)} has the single-writer volume`,
+      );
     if (rival !== undefined) {
       const message = `Waiting for allocation ${shortId(rival)} to stop writing to a single-writer volume`;
       context.emit({ type: "Task Setup", message, displayMessage: message });
