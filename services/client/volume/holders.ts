@@ -38,6 +38,20 @@ export class VolumeHolders {
     for (const allocId of this.#uses.keys()) if (!known.has(allocId)) this.release(allocId);
   }
 
+  has(allocId: string): boolean {
+    return this.#uses.has(allocId);
+  }
+
+  /**
+   * Notes the volumes that an allocation already uses, in case the file was damaged. A failure to write is ignored, because
+   * the next agent does the same.
+   */
+  restore(allocId: string, uses: readonly VolumeUse[]): void {
+    if (this.has(allocId)) return;
+    this.#uses.set(allocId, uses);
+    this.#save();
+  }
+
   /** Returns the id of an allocation that uses the volume. */
   holderOf(name: string): string | undefined {
     return [...this.#uses].find(([, uses]) => uses.some((use) => use.name === name))?.[0];

@@ -121,8 +121,11 @@ export interface AllocHookContext extends AllocContext {
 }
 
 export interface AllocHook<State = unknown> extends Hook<GroupInJob, AllocHookContext, State> {
-  /** Corrects what the node has stored about the hook's work outside the journal, which may be outdated or lost. */
-  reconcile?(found: FoundAlloc): void;
+  /**
+   * Brings the journal and the node's other records of the hook's work into agreement, because either may be outdated or
+   * lost. Returns the state if the work is in effect, and the hook then counts as done.
+   */
+  reconcile?(found: FoundAlloc, isDone: boolean): State | undefined;
 }
 
 export type TaskHook<State = unknown> = Hook<TaskInJob, TaskContext, State>;

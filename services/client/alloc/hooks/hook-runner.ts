@@ -71,7 +71,14 @@ export class HookRunner {
 
   /** Call this before any hook runs. */
   reconcile(found: FoundAlloc): void {
-    for (const hook of this.#list.alloc) if (hook.isNeeded(found, found.environment)) hook.reconcile?.(found);
+    for (const hook of this.#list.alloc) {
+      if (!hook.reconcile || !hook.isNeeded(found, found.environment)) continue;
+      const key = { hook: hook.name, task: "" };
+      const isDone = this.#journal.find(key)?.done !== undefined;
+      const state = hook.reconcile(found, isDone);
+      // If the write fails, this agent still has the record, and the next one comes to the same conclusion.
+      if (state !== undefined && !isDone) this.#journal.change(key, { state, done: { boot: bootId(), added: {} } });
+    }
   }
 
   /** Continues a hook for a task that this agent has taken over. */

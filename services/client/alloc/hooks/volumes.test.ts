@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -103,3 +103,18 @@ test("a poststop task runs with the volume that its allocation holds", async () 
   await stop(runner);
   expect([runner.report.taskStates["after"]?.state, holders.holderOf("data")]).toEqual(["running", FIRST]);
 });
+
+test.each([[["volume-holders.json"]], [[`hooks/${FIRST}.json`]], [["volume-holders.json", `hooks/${FIRST}.json`]]])(
+  "a writer keeps its volume until it ends, and no longer, after damage to %j",
+  async (files) => {
+    const earlier = agent();
+    for (const runner of [await earlier.run(FIRST), await earlier.run(SECOND)]) runner.detach();
+    for (const file of files) writeFileSync(join(folder, file), "");
+    const { run } = agent();
+    // An agent takes over all its allocations in one turn, and the one that waits may come first.
+    const [second, first] = await Promise.all([run(SECOND), run(FIRST)]);
+    expect(second.report.status.status).toBe("pending");
+    await stop(first);
+    expect(second.report.status.status).toBe("running");
+  },
+);

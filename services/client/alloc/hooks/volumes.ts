@@ -35,8 +35,15 @@ export const holdVolumes: AllocHook<true> = {
     const held = saved.ok ? await holders.acquire(allocation.id, uses, signal) : saved;
     return held.ok ? ok({}) : hookFailure(held.failure);
   },
-  reconcile({ allocation, environment, machine }) {
-    if (machine.isDone) environment.volumes.holders.release(allocation.id);
+  reconcile({ allocation, group, environment, machine }, isDone) {
+    const { holders } = environment.volumes;
+    const uses = hostVolumeRequests(group).map((request) => useOf(allocation, request));
+    // A process proves that the allocation got its volumes, even if both records of that are lost.
+    const hasProcess = [...machine.tasks].some((task) => task.hasProcess);
+    if (machine.isDone) holders.release(allocation.id);
+    else if (isDone || (hasProcess && holders.rivalOf(allocation.id, uses) === undefined))
+      holders.restore(allocation.id, uses);
+    return holders.has(allocation.id) ? true : undefined;
   },
   undo: async (_state, { allocId, environment }) => ok(environment?.volumes.holders.release(allocId)),
 };
