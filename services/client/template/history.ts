@@ -9,7 +9,7 @@ interface LastChange {
 /** The hashes of what a rendering was made from. */
 interface Origin {
   readonly inputs: string;
-  /** The Vault token, if the template names it. It is not part of `inputs`, which must match those of version 0.1.0. */
+  /** The Vault token, if the output contains it. It is not part of `inputs`, which must match those of version 0.1.0. */
   readonly token?: string | undefined;
 }
 

@@ -61,11 +61,10 @@ export class Renderings {
     return this.#last.get(id);
   }
 
-  /** Whether the file of a template, or its next rendering, would have another Vault token than this environment. */
-  usesOtherToken(item: Item, environment: Environment): boolean {
-    const token = tokenHashOf(item, environment);
-    if (token === undefined || item.block.once) return false;
-    return token !== this.history.marks[item.id]?.token || token !== tokenHashOf(item, this.#options.environment);
+  /** Whether the files of a template are known to contain another Vault token than this environment. */
+  usesOtherToken({ id, block }: Item, environment: Environment): boolean {
+    const [rendered, current] = [this.history.marks[id]?.token, environment["VAULT_TOKEN"]];
+    return !block.once && rendered !== undefined && current !== undefined && rendered !== hashOf(current);
   }
 
   /**
@@ -126,7 +125,7 @@ export class Renderings {
     const existing = mayKeep ? this.#readFile(item) : ok(undefined);
     if (!existing.ok) return existing;
     const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
-    const origin = { inputs, token: tokenHashOf(item, environment) };
+    const origin = { inputs, token: tokenHashIn(pass, environment) };
     const noted = this.history.note(item.id, origin, pass, existing.value, explain);
     const references = new Map(Array.from(answers, ([name, answer]) => [name, new WeakRef(answer)]));
     this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers: references });
@@ -148,10 +147,11 @@ export class Renderings {
   }
 }
 
-/** A rendering does not report which variables it has read, so the source is searched for the name. */
-function tokenHashOf({ text }: Item, environment: Environment): string | undefined {
+/** A rendering does not report which variables it has read, so its files are searched for the token. */
+function tokenHashIn({ output = "", writes }: Pass, environment: Environment): string | undefined {
   const token = environment["VAULT_TOKEN"];
-  return token !== undefined && text.source.includes("VAULT_TOKEN") ? hashOf(token) : undefined;
+  const texts = [output, ...writes.map(({ content }) => content)];
+  return token && texts.some((text) => text.includes(token)) ? hashOf(token) : undefined;
 }
 
 function answersTo(dependencies: readonly Dependency[], all: Answers): Answers {

@@ -390,10 +390,10 @@ test("an event names the destination if one of several templates fails", async (
   ]);
 });
 
-test("a new Vault token reaches the templates that name it when the task starts, and not while it runs", async () => {
+test("a new Vault token reaches the files that contain it when the task starts, and not while it runs", async () => {
   const blocks = [
     { embeddedTmpl: '{{ env "VAULT_TOKEN" }}', destPath: "local/token" },
-    { embeddedTmpl: "{{ sprig_randInt 0 1000000000 }}", destPath: "local/random" },
+    { embeddedTmpl: "{{ sprig_randInt 0 1000000000 }} $VAULT_TOKEN", destPath: "local/random" },
   ];
   const [old, environment] = [{ VAULT_TOKEN: "old" }, { VAULT_TOKEN: "new" }];
   const first = await new Play({ environment: old }).start(...blocks);
