@@ -67,7 +67,8 @@ export class TemplateHistory {
   }
 
   hasChanged(id: string): boolean {
-    return this.wasRendered(id) && this.isUntold(id);
+    // A file may have changed and changed back while another template waited for its first values.
+    return this.wasRendered(id) && this.isUntold(id) && this.#earlier[id]?.output !== this.#marks[id]?.output;
   }
 
   noteWritten(id: string): void {

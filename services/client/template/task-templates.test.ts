@@ -462,3 +462,17 @@ test("the next agent repeats an interrupted first script once, and keeps generat
   expect([await toldAfter(next, { a: "1" }), written("local/random")]).toEqual([["script load"], generated]);
   expect(await toldAfter(await takeOver(next, ...blocks), { a: "1" })).toEqual([]);
 });
+
+test("a file that changes and changes back during a takeover does not restart its task", async () => {
+  const blocks = [keyBlock("a"), keyBlock("b")];
+  const play = await new Play().start(...blocks);
+  await toldAfter(play, { a: "1", b: "1" });
+  const next = await takeOver(play, ...blocks);
+  await next.next(2);
+  for (const text of ["2", "1"]) {
+    next.say("kv.block(a)", value(text));
+    await eventually(`the value ${text}`, () => written("local/a") === text);
+  }
+  next.say("kv.block(b)", value("1"));
+  expect(await next.next(1)).toEqual(["ready {}"]);
+});
