@@ -186,11 +186,7 @@ export class CsiMounts {
     const folder = this.folderOf(mount.pluginId);
     const isLast = this.#sharing(mount).every(({ isEnded }) => isEnded);
     for (const place of isLast ? [targetOf(mount), stagingOf(mount)] : [targetOf(mount)]) {
-      const path = join(folder, place);
-      // A plugin may have left a link here, which must not lead to the other mounts of the node.
-      const own = mountsBelow(folder);
-      if (!mountsBelow(path).every((each) => own.includes(each))) return unhealthy(mount.pluginId);
-      const unmounted = await unmountBelow(path);
+      const unmounted = await unmountBelow(folder, place);
       if (!unmounted.ok) return unmounted;
     }
     return ok(undefined);
