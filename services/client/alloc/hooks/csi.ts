@@ -5,11 +5,13 @@ import { csiRolesOf, csiVolumeRequests } from "#core/model";
 import { events } from "#core/runner";
 import { unmountBelow } from "#client/csi";
 import type { TaskMount } from "#client/driver/contract";
-import type { AllocHook, TaskHook } from "./contract.ts";
+import type { AllocContext, AllocHook, HookResult, TaskHook } from "./contract.ts";
 
 const SOCKET_PATH_BYTES_MAX = 107;
 /** The maximum number of events about one wait. A reason that keeps changing would push all other events out. */
 const REASONS_MAX = 20;
+/** After a reboot, a poststop task needs the plugin to start first. A stopped allocation never gets a new claim, though. */
+const POSTSTOP_WAIT_MS = 120_000;
 
 /** Mounts the CSI volumes of an allocation on the node. Its state is the folder that contains all such mounts. */
 export const csiVolumes: AllocHook<string> = {
@@ -17,33 +19,38 @@ export const csiVolumes: AllocHook<string> = {
   repeats: "after-reboot",
   isNeeded: ({ group }) => csiVolumeRequests(group).length > 0,
   async run(context, memory) {
-    const { allocation, group, environment, signal } = context;
-    const { csi } = environment.volumes;
-    const saved = memory.save(csi.folder);
+    const { volumes, timers } = context.environment;
+    const saved = memory.save(volumes.csi.folder);
     if (!saved.ok) return saved;
-    const reasons: string[] = [];
-    for (const [name, { type }] of Object.entries(group.volumes ?? {})) {
-      if (type !== "csi") continue;
-      const mounted = await csi.mount({ allocId: allocation.id, name }, signal, (reason) => {
-        const message = `Waiting for CSI volume ${JSON.stringify(name)}: ${reason}`;
-        if (reasons.at(-1) === message || reasons.length === REASONS_MAX) return;
-        reasons.push(message);
-        context.emit({ type: "Task hook message", message, displayMessage: message });
-      });
-      if (!mounted.ok)
-        return {
-          ok: false,
-          failure: {
-            message: `cannot mount CSI volume ${JSON.stringify(name)}: ${messageWithHint(mounted.failure)}`,
-            recoverable: true,
-          },
-        };
-    }
-    return ok({});
+    if (!context.haveMainTasksEnded) return mountAll(context, context.signal);
+    const overdue = new AbortController();
+    const timer = timers.after(POSTSTOP_WAIT_MS, () => overdue.abort());
+    const mounted = await mountAll(context, AbortSignal.any([context.signal, overdue.signal]));
+    timer.cancel();
+    if (mounted.ok || !overdue.signal.aborted) return mounted;
+    return err("timeout", "the main tasks have ended, and the CSI volumes were not mounted in time");
   },
   undo: (folder, { allocId, environment }) =>
     environment ? environment.volumes.csi.unmount(allocId) : unmountBelow(folder),
 };
+
+async function mountAll(context: AllocContext, signal: AbortSignal): Promise<HookResult> {
+  const { allocation, group, environment } = context;
+  const reasons: string[] = [];
+  for (const [name, { type }] of Object.entries(group.volumes ?? {})) {
+    if (type !== "csi") continue;
+    const mounted = await environment.volumes.csi.mount({ allocId: allocation.id, name }, signal, (reason) => {
+      const message = `Waiting for CSI volume ${JSON.stringify(name)}: ${reason}`;
+      if (reasons.at(-1) === message || reasons.length === REASONS_MAX) return;
+      reasons.push(message);
+      context.emit({ type: "Task hook message", message, displayMessage: message });
+    });
+    if (mounted.ok) continue;
+    const message = `cannot mount CSI volume ${JSON.stringify(name)}: ${messageWithHint(mounted.failure)}`;
+    return { ok: false, failure: { message, recoverable: true } };
+  }
+  return ok({});
+}
 
 /** Gives a plugin its socket and the folder for its mounts, and watches its health. Its state is the folder of the socket. */
 export const csiPlugin: TaskHook<string> = {

@@ -1,8 +1,9 @@
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { ok, orThrow } from "#core/base";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { err, ok, orThrow } from "#core/base";
 import { Allocation, EphemeralDisk, type TaskGroup, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import type { Driver, RunWatcher } from "#client/driver/contract";
@@ -62,7 +63,7 @@ function agent() {
     await time.pass(1_000);
     return runner;
   }
-  return { holders, run };
+  return { holders, csi: environment.volumes.csi, run };
 }
 
 async function stop(runner: AllocRunner): Promise<void> {
@@ -118,3 +119,16 @@ test.each([[["volume-holders.json"]], [[`hooks/${FIRST}.json`]], [["volume-holde
     expect(second.report.status.status).toBe("running");
   },
 );
+
+test("a poststop task waits only for a limited time for a CSI volume that its allocation never got", async () => {
+  const { csi, run } = agent();
+  vi.spyOn(csi, "mount").mockImplementation((_, signal) =>
+    once(signal, "abort").then(() => err("cancelled", "stopped")),
+  );
+  const data = empty(VolumeRequest, { name: "data", type: "csi", source: "data" });
+  const runner = await run(FIRST, { volumes: { data }, tasks: withPoststop });
+  await stop(runner);
+  expect(runner.isDone).toBe(false);
+  await time.pass(120_000);
+  expect(runner.isDone).toBe(true);
+});
