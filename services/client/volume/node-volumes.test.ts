@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -36,8 +36,9 @@ test("the data of an existing volume stays if its lost record cannot be written 
   const volume = wanted("mkdir");
   const hostPath = join(stateDirectory, "../volumes", volume.id);
   mkdirSync(hostPath, { recursive: true });
-  rmSync(stateDirectory, { recursive: true });
-  writeFileSync(stateDirectory, "");
+  mkdirSync(join(stateDirectory, "volumes"));
+  // Like a full disk, this link makes the write of the record fail.
+  symlinkSync("missing/file", join(stateDirectory, "volumes", `${volume.id}.json.new`));
   expect((await volumes.apply({ ...volume, hostPath })).ok).toBe(false);
   expect(existsSync(hostPath)).toBe(true);
 });
