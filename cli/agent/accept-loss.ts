@@ -1,4 +1,4 @@
-import { constants, cpSync, existsSync, rmSync } from "node:fs";
+import { constants, cpSync, existsSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { err, failureOf, type Logger, ok, type Result } from "#core/base";
 import { collectLog, lossAdvice, lossOf, LogWriter } from "#core/log";
@@ -6,6 +6,7 @@ import { restoreNewest } from "#server/consensus";
 import { RealDisk, SEGMENT_BYTES } from "#server/log";
 import { SnapshotFolder } from "#server/snapshot";
 import { type DataDirectory, openDataDirectory, serverIdentity } from "./data-directory.ts";
+import { acceptedLossMark } from "./raft-recovery.ts";
 import { systemClock, systemRandom } from "#cli/platform";
 
 /**
@@ -56,6 +57,7 @@ class Acceptance {
       return err("invalid", `${folder}: ${loss.message}`, { field: "-after", hint: lossAdvice(loss, folder) });
     const copy = this.#copy();
     if (loss.after === 0) {
+      writeFileSync(acceptedLossMark(this.#directory), "");
       rmSync(folder, { recursive: true });
       return ok(copy);
     }

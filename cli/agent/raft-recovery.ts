@@ -29,6 +29,11 @@ export function renewIfLogIsGone(
   }
 }
 
+/** Returns the path of the file that allows one start without a log, after the operator has accepted the loss of all of it. */
+export function acceptedLossMark({ root }: DataDirectory): string {
+  return join(root, "server", "loss-accepted");
+}
+
 /**
  * Keeps the only server of a region from starting empty after it has lost its log. An earlier start may also have failed
  * before it created the log, so only a wrapping key proves that there was a state. If there is a snapshot, the recovery
@@ -41,9 +46,11 @@ export function checkLoneLog(
 ): Result<ServerIdentity> {
   const { root, raft, snapshots, keystore } = directory;
   try {
+    const isAccepted = existsSync(acceptedLossMark(directory));
+    if (isAccepted) rmSync(acceptedLossMark(directory));
     if (identity.incarnation === 1 || hasLog(directory) || hasFiles(snapshots)) return ok(identity);
     const message = `this server has been started before, but ${raft} contains no Raft log`;
-    if (hasFiles(keystore))
+    if (hasFiles(keystore) && !isAccepted)
       return err("corrupt", `${message}, so the state of its region is missing`, {
         hint: `put that folder back, or restore a backup; to start with an empty region, move ${join(root, "server")} away`,
       });

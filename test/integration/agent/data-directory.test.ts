@@ -67,6 +67,14 @@ describe("the only server of a region does not start with a log that lost entrie
     closeSync(file);
     expect(await continueWithout(data)).toEqual(jobNames(8));
   });
+
+  test("if not even its first entry is left, and accepts that loss for only one start", async () => {
+    const data = copyOfData("emptied");
+    truncateSync(server.segmentOf(data), 651);
+    expect(await continueWithout(data)).toEqual([]);
+    rmSync(join(folder, data, "server/raft"), { recursive: true });
+    expect((await server.startInVain(data)).out).toContain("contains no Raft log");
+  });
 });
 
 test("the only server of a region does not start empty after its log is gone, however often it is started", async () => {
