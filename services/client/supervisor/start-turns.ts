@@ -1,4 +1,5 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
+import { Semaphore } from "#core/base";
 
 /** The limit on concurrent starts. With hundreds at once, even the first answer would take many seconds. */
 const STARTS_MAX = 16;
@@ -7,13 +8,11 @@ const TURN_MS_MAX = 2_000;
 
 /** Limits the number of tasks that start at the same time. */
 export class StartTurns {
-  readonly #waiting: (() => void)[] = [];
-  #underway = 0;
+  readonly #slots = new Semaphore(STARTS_MAX);
   #latestTurn: Promise<unknown> = Promise.resolve();
 
   async run<T>(start: () => Promise<T>): Promise<T> {
-    if (this.#underway < STARTS_MAX) this.#underway++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    await new Promise<void>((resolve) => this.#slots.acquire(resolve));
     // Starting a process blocks the event loop. Each start therefore gets its own turn, so that output is read and
     // answers are sent in between.
     this.#latestTurn = this.#latestTurn.then(() => nextIteration());
@@ -28,8 +27,6 @@ export class StartTurns {
     const overdue = new Promise((resolve) => (timer = setTimeout(resolve, TURN_MS_MAX)));
     await Promise.race([started.catch(() => undefined), overdue]);
     clearTimeout(timer);
-    const next = this.#waiting.shift();
-    if (next) next();
-    else this.#underway--;
+    this.#slots.release();
   }
 }
