@@ -50,6 +50,15 @@ export type SetEffect =
   | { readonly kind: "script"; readonly id: string; readonly script: ChangeCommand; readonly splayMs: number }
   | { readonly kind: "failed"; readonly id: string; readonly failure: Failure };
 
+/** Describes the templates as they were before the set was created, for example under an earlier agent. */
+interface TemplatePast {
+  readonly isRunning: boolean;
+  /** Whether the first rendering of a template differs from the file that the running task knows. */
+  hasChanged(id: string): boolean;
+  /** Whether the task had yet to be told of a change in a template. */
+  wasUntold(id: string): boolean;
+}
+
 /** The time of a change, or `urgent` for a change that is rendered without a quiet period. */
 type ChangeTime = number | "urgent";
 
@@ -83,15 +92,11 @@ export class TemplateSet {
   readonly #states: readonly MemberState[];
   readonly #answers = new Map<string, Answer>();
   readonly #watched = new Map<string, Dependency>();
-  readonly #hasChanged: ((id: string) => boolean) | undefined;
+  readonly #past: TemplatePast | undefined;
   #isReady = false;
 
-  /**
-   * `hasChanged` is given for a task that already runs. It says whether the first rendering of a template differs from
-   * the file that the task already has.
-   */
-  constructor(members: readonly SetMember[], hasChanged?: (id: string) => boolean) {
-    this.#hasChanged = hasChanged;
+  constructor(members: readonly SetMember[], past?: TemplatePast) {
+    this.#past = past;
     assert(
       new Set(members.map(({ id }) => id)).size === members.length,
       "the templates of a set have ids of their own",
@@ -203,8 +208,10 @@ export class TemplateSet {
     if (this.#states.some(({ output }) => output === undefined)) return effects;
     this.#isReady = true;
     const members = this.#states.map(({ member }) => member);
-    const hasChanged = this.#hasChanged;
-    const first = hasChanged ? foldChanges(members.filter(({ id }) => hasChanged(id))) : firstScripts(members);
+    const past = this.#past;
+    const first = past?.isRunning
+      ? foldChanges(members.filter(({ id }) => past.hasChanged(id)))
+      : firstScripts(members, past);
     return [...effects, { kind: "ready" }, ...first];
   }
 
@@ -295,9 +302,12 @@ function foldChanges(changed: readonly SetMember[]): SetEffect[] {
   return [...[...signals].map((signal): SetEffect => ({ kind: "signal", signal, splayMs })), ...scripts];
 }
 
-function firstScripts(members: readonly SetMember[]): SetEffect[] {
+/** A task that starts reads the newest files, so it needs no signal. A script may do more than that, so it stays due. */
+function firstScripts(members: readonly SetMember[], past: TemplatePast | undefined): SetEffect[] {
   return members.flatMap(({ id, change }): SetEffect[] =>
-    change.mode === "script" && change.isRunAtFirst ? [{ kind: "script", id, script: change, splayMs: 0 }] : [],
+    change.mode === "script" && (change.isRunAtFirst || past?.wasUntold(id))
+      ? [{ kind: "script", id, script: change, splayMs: 0 }]
+      : [],
   );
 }
 

@@ -476,3 +476,15 @@ test("a file that changes and changes back during a takeover does not restart it
   next.say("kv.block(b)", value("1"));
   expect(await next.next(1)).toEqual(["ready {}"]);
 });
+
+test("a script that is still due runs after a start for which the templates are prepared anew", async () => {
+  const script = keyBlock("a", { changeMode: "script", changeScript: empty(ChangeScript, { command: "load" }) });
+  const play = await new Play().start({ ...script, splayNs: 3e12 });
+  await toldAfter(play, { a: "1" });
+  expect(await toldAfter(play, { a: "2" })).toEqual([]);
+  play.templates.stop();
+  const next = await new Play({ earlier: play.marks }).start(script);
+  expect(await toldAfter(next, { a: "2" })).toEqual(["script load"]);
+  next.templates.stop();
+  expect(await toldAfter(await new Play({ earlier: next.marks }).start(script), { a: "2" })).toEqual([]);
+});

@@ -123,10 +123,11 @@ export class TaskTemplates {
       failed: (reason) => this.#fail(`Template failed: ${reason}`),
     });
     const members = items.map((item) => memberOf(item, options.settings ?? {}));
-    this.#set = new TemplateSet(
-      members,
-      options.isRunning ? (id) => this.#renderings.history.hasChanged(id) : undefined,
-    );
+    this.#set = new TemplateSet(members, {
+      isRunning: options.isRunning === true,
+      hasChanged: (id) => this.#renderings.history.hasChanged(id),
+      wasUntold: (id) => options.earlier?.[id]?.untoldOutput !== undefined,
+    });
   }
 
   /** Reads the sources of the templates. Fails if a source cannot be read, or if a path is outside the allocation. */
