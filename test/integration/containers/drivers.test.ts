@@ -308,6 +308,19 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     expect(await task.ended()).toMatchObject({ code: 0, isInterrupted: true });
   });
 
+  test("an agent takes over an exited container without waiting for the daemon", async ({ onTestFinished }) => {
+    const daemon = await ContainerDaemon.start("docker", { liveRestore: false });
+    onTestFinished(() => daemon.stop());
+    using rig = new DriverRig(daemon);
+    const task = await startObedient(rig);
+    await daemon.kill("SIGTERM");
+    rig.restart(daemon);
+    await task.recoverWith(rig.driver);
+    expect(rig.driver.exitTimeMs?.(task.request.runId)).toBeDefined();
+    await daemon.resume();
+    expect(await task.ended()).toMatchObject({ code: 0, isInterrupted: true });
+  });
+
   test.each(["runs", "is down"])("`docker stop` interrupts a task while its agent %s", async (agent) => {
     const daemon = daemonOf("docker");
     using rig = new DriverRig(daemon);

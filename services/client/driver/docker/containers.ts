@@ -10,7 +10,7 @@ import {
   type TaskAddress,
   type TaskPort,
 } from "#client/driver/contract";
-import { bootId, isSame } from "#client/process";
+import { bootId } from "#client/process";
 import { Daemon } from "./daemon.ts";
 import { removeDangling } from "./dangling.ts";
 import { endpointOf } from "./endpoint.ts";
@@ -87,9 +87,9 @@ export class Containers {
     if (record === undefined) return err("not_found", "the task has no container");
     const seen = await this.#findStarted(record);
     if (!seen.ok) {
-      // Do not wait for a stopped daemon if the task's fate is known: the machine has rebooted, or its process still
-      // runs.
-      const isKnown = record.boot !== bootId() || (record.process !== undefined && isSame(record.process));
+      // Waiting for a stopped daemon would keep the node from being ready. A reboot or the recorded process shows
+      // whether the task still runs.
+      const isKnown = record.boot !== bootId() || record.process !== undefined;
       if (!isKnown) return seen;
       void this.#watch(runId, record, watcher, undefined);
       return ok({ pid: record.process?.pid ?? 0 });

@@ -52,6 +52,8 @@ export class ContainerRun {
   #record: RunRecord;
   /** The main process of the container, if this agent can see it. Nothing else shows an exit while the daemon is away. */
   #process: ProcessIdentity | undefined;
+  /** Whether the process that an earlier agent recorded is gone, and the daemon has not been heard since. */
+  #isProcessGone = false;
   #owesKill = false;
 
   constructor(record: RunRecord, parts: RunParts) {
@@ -73,7 +75,8 @@ export class ContainerRun {
 
   /** Whether the container is known to have exited. This needs no answer from the daemon. */
   get hasExited(): boolean {
-    return this.#following.signal.aborted || (this.#process !== undefined && hasExited(this.#process));
+    if (this.#following.signal.aborted || this.#isProcessGone) return true;
+    return this.#process !== undefined && hasExited(this.#process);
   }
 
   /**
@@ -84,6 +87,7 @@ export class ContainerRun {
     const { containerId, process: recorded } = this.#record;
     const pid = seen ? seen.State.Pid : recorded && isSame(recorded) ? recorded.pid : undefined;
     this.#process = pid === undefined ? undefined : mainProcessOf(containerId, pid);
+    this.#isProcessGone = seen === undefined && recorded !== undefined && hasExited(recorded);
     if (seen?.State.Running)
       this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });
     if (seen === undefined || seen.State.Health?.Status) void this.#watchHealth();
@@ -162,17 +166,24 @@ export class ContainerRun {
     if (boot !== bootId()) return { ...unknownExit("the machine was restarted"), isReboot: true };
     while (!signal.aborted) {
       if (this.#owesKill) await daemon.kill(containerId, "SIGKILL");
-      // The result of the wait is ignored, because the inspection afterwards shows what has happened.
-      const waiting = daemon.stream("POST", `/containers/${containerId}/wait`, {}, signal);
-      await waiting.then((answer) => answer.toArray()).catch(() => undefined);
+      if (!this.#isProcessGone) await this.#waitForChange();
       if (signal.aborted) break;
       const seen = await daemon.inspect(containerId);
       if (seen.ok && !isAlive(seen.value)) return this.#markIfInterrupted(await exitOf(seen.value, this.#owesKill));
       if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
       if (seen.ok) this.#process = mainProcessOf(containerId, seen.value.State.Pid) ?? this.#process;
+      // In another pid namespace, the recorded process may have been an unrelated one.
+      if (seen.ok) this.#isProcessGone = false;
       await daemon.pause(RETRY_MS, signal);
     }
     return undefined;
+  }
+
+  /** The result of the wait is ignored, because an inspection afterwards shows what has happened. */
+  async #waitForChange(): Promise<void> {
+    const path = `/containers/${this.#record.containerId}/wait`;
+    const waiting = this.#parts.daemon.stream("POST", path, {}, this.#detached.signal);
+    await waiting.then((answer) => answer.toArray()).catch(() => undefined);
   }
 
   async #markIfInterrupted(exit: Exit): Promise<Exit> {
