@@ -31,6 +31,8 @@ test.each<[object, object]>([
   [{ network_mode: "container:other" }, privileged],
   [{ security_opt: ["seccomp=unconfined"] }, privileged],
   [{ logging: { config: { path: "/etc/passwd" } } }, privileged],
+  [{ ulimit: { rtprio: "0:99" } }, privileged],
+  [{ ulimit: { RLIMIT_NICE: "-1" } }, privileged],
   [{ cap_add: ["CAP_NET_RAW"] }, { allow_caps: ["net_raw"] }],
   [{ cap_add: ["all"] }, { allow_caps: ["ALL"] }],
   [{ runtime: "other" }, { allow_runtimes: ["other"] }],

@@ -5,6 +5,10 @@ import type { ContainerConfig, Launch } from "./setup.ts";
 type PolicyInput = Pick<Launch, "name" | "options" | "config">;
 
 const PRIVATE_MODES = ["", "private", "none", "shareable"];
+const HARMLESS_PRIORITY_LIMITS: ReadonlyMap<string, number> = new Map([
+  ["rtprio", 0],
+  ["nice", 20],
+]);
 
 /** Says which setting of a task the operator of the node has not allowed, or returns undefined if there is none. */
 export function policyViolationOf(
@@ -46,10 +50,21 @@ function privilegeIn(config: ContainerConfig): string | undefined {
   for (const key of ["pid_mode", "ipc_mode", "uts_mode", "userns_mode", "cgroupns"] as const)
     if (!PRIVATE_MODES.includes(config[key])) return `${key} = "${config[key]}"`;
   if (config.network_mode.includes(":")) return `network_mode = "${config.network_mode}"`;
+  // A task with a higher priority can keep the agent and all other tasks from the processors.
+  const priority = Object.entries(config.ulimit).find(([name, value]) => raisesPriority(name, value));
+  if (priority) return `ulimit.${priority[0]} = "${priority[1]}"`;
   // Podman writes the log to any file that this option names.
   if (Object.keys(config.logging.config).some((key) => /^path\b/i.test(key))) return "a path for logging";
   const option = config.security_opt.find((each) => !/^no-new-privileges(?:[:=]true)?$/.test(each));
   return option === undefined ? undefined : `security_opt "${option}"`;
+}
+
+/** The kernel allows nice values down to 20 minus the limit, and real-time priorities up to the limit. */
+function raisesPriority(name: string, limits: string): boolean {
+  const harmlessMax = HARMLESS_PRIORITY_LIMITS.get(name.toLowerCase().replace(/^rlimit_/, ""));
+  return (
+    harmlessMax !== undefined && limits.split(":").some((limit) => Number(limit) < 0 || Number(limit) > harmlessMax)
+  );
 }
 
 function privilegedMountIn(mounts: readonly TaskMount[]): string | undefined {
