@@ -14,7 +14,7 @@ import {
 import { CsiCall } from "#core/rpc";
 import { empty } from "#core/schema";
 import { csiClaimKey, csiPluginSummary, rowKey } from "#core/store";
-import { callController, findController } from "./controller.ts";
+import { callController, findController, healthyControllers } from "./controller.ts";
 import type { Duties } from "./duties.ts";
 import type { CsiPorts } from "./ports.ts";
 import type { VolumeSecrets } from "./secrets.ts";
@@ -100,10 +100,9 @@ export class CsiClaims {
    */
   #awaitsConnection({ nodeId, needsDetach }: CsiClaim, { pluginId }: CSIVolume): boolean {
     const { store, isConnected } = this.#ports;
-    const { nodes, csi } = store();
-    if (!isSilent(nodes.get(nodeId)?.status ?? "down") && !isConnected(nodeId)) return true;
-    const controllers = [...(csi.plugins.rows.get(pluginId)?.controller.healthy.values() ?? [])];
-    return needsDetach && controllers.length > 0 && !controllers.some(([id]) => isConnected(id));
+    if (!isSilent(store().nodes.get(nodeId)?.status ?? "down") && !isConnected(nodeId)) return true;
+    const controllers = healthyControllers(store(), pluginId);
+    return needsDetach && controllers.length > 0 && !controllers.some((each) => isConnected(each.nodeId));
   }
 
   /** The claims of one node on a volume share an attachment, so they are handled one at a time. */

@@ -2,6 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import { type CSIControllerInfo, hasEnded } from "#core/model";
 import { type CsiAnswer, CsiCall } from "#core/rpc";
 import { empty } from "#core/schema";
+import type { Store } from "#core/store";
 import type { CsiPorts } from "./ports.ts";
 
 export interface Controller {
@@ -21,6 +22,15 @@ const abilities: ReadonlyMap<CsiCall["operation"], readonly [keyof CSIController
   ["list-snapshots", ["supportsListSnapshots", "listing snapshots"]],
 ]);
 
+export function healthyControllers({ allocations, csi }: Store, pluginId: string): Controller[] {
+  // A node could go on reporting a controller whose allocation has ended, and would get the secrets of all its volumes.
+  const isOver = (slot: number | undefined): boolean => slot !== undefined && hasEnded(allocations.clientAt(slot));
+  const reported = [...(csi.plugins.rows.get(pluginId)?.controller.healthy.values() ?? [])];
+  return reported.flatMap(([nodeId, { allocId, controllerInfo: info }]) =>
+    info && !isOver(allocations.slotOf(allocId)) ? { nodeId, info } : [],
+  );
+}
+
 /**
  * Chooses a healthy controller. Every leader chooses the same one while that works, so that its node can keep the calls
  * of an old and a new leader in order.
@@ -30,13 +40,8 @@ export function findController(
   pluginId: string,
   operation: CsiCall["operation"],
 ): Result<Controller> {
-  const { allocations, csi } = store();
-  // A node could go on reporting a controller whose allocation has ended, and would get the secrets of all its volumes.
-  const isOver = (slot: number | undefined): boolean => slot !== undefined && hasEnded(allocations.clientAt(slot));
-  for (const [nodeId, { allocId, controllerInfo: info }] of csi.plugins.rows
-    .get(pluginId)
-    ?.controller.healthy.values() ?? []) {
-    if (!info || !isConnected(nodeId) || isOver(allocations.slotOf(allocId))) continue;
+  for (const { nodeId, info } of healthyControllers(store(), pluginId)) {
+    if (!isConnected(nodeId)) continue;
     const ability = abilities.get(operation);
     if (!ability || info[ability[0]]) return ok({ nodeId, info });
     return err("invalid", `plugin ${pluginId} does not support ${ability[1]}`, {

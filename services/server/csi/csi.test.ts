@@ -66,7 +66,7 @@ class World {
   readonly calls: string[] = [];
   readonly #time = new ManualTime();
   answer: (call: CsiCall) => Result<CsiAnswer> = () => ok(empty(CsiAnswer));
-  isConnected = true;
+  readonly unconnected = new Set<string>();
   csi: Csi;
 
   constructor(...nodes: Node[]) {
@@ -87,7 +87,7 @@ class World {
         const { outcome, changes } = book.apply(command);
         return outcome.ok ? ok({ index: changes.index }) : outcome;
       },
-      isConnected: (nodeId) => this.isConnected && book.store.nodes.get(nodeId)?.status === "ready",
+      isConnected: (nodeId) => !this.unconnected.has(nodeId) && book.store.nodes.get(nodeId)?.status === "ready",
       askNode: async (_, call) => {
         if (call.operation !== "validate") this.calls.push(`${call.operation} ${call.claim.externalNodeId}`);
         return this.answer(call);
@@ -445,11 +445,22 @@ describe("drains", () => {
   test("a forced drain waits for a node that has yet to connect to a new leader", async () => {
     const world = await draining("service", -1);
     step(world);
-    world.isConnected = false;
+    world.unconnected.add(sampleNode(1).id);
     await world.settle();
     world.book.report("complete", world.book.slots("a"));
     await world.settle();
     expect(step(world)).toEqual(["plugin"]);
+  });
+
+  test("a claim has no problem while its controller has yet to connect to a new leader", async () => {
+    const world = new World(pluginNode(1, { attaches: false }), { ...pluginNode(2), csiNodePlugins: {} });
+    await world.register("db");
+    world.run(jobWith("a"));
+    await world.claim("a");
+    world.unconnected.add(sampleNode(2).id);
+    world.book.report("complete", world.book.slots("a"));
+    await world.settle();
+    expect(world.book.store.csi.claimsOn("default", "db")).toMatchObject([{ problem: "" }]);
   });
 
   test("a forced drain does not take an earlier problem for a failed release", async () => {
