@@ -141,11 +141,11 @@ export class Backups {
     const content = await inspectArchive(archive.read(), state);
     if (!content.ok) return content;
     const { meta, store } = content.value;
-    const usable = isForced ? ok(meta) : await this.#checkUsable(meta, store);
+    const usable = isForced ? ok(undefined) : await this.#checkUsable(meta, store);
     return usable.ok ? ok({ meta, facts: outsideFactsOf(store) }) : usable;
   }
 
-  async #checkUsable(meta: ArchiveMeta, store: Store): Promise<Result<ArchiveMeta>> {
+  async #checkUsable(meta: ArchiveMeta, store: Store): Promise<Result<void>> {
     const { consensus, region, unwrap } = this.#ports;
     if (meta.Region !== region)
       return err("bad_request", `the snapshot belongs to region "${meta.Region}", but this is region "${region}"`, {
@@ -168,7 +168,7 @@ export class Backups {
         hint: `${remedy}; -force restores the snapshot anyway, but its variables stay unreadable without the key`,
       });
     }
-    return ok(meta);
+    return ok(undefined);
   }
 
   async #replicate(state: ScratchFile, { meta, facts }: Received): Promise<Result<Written>> {
