@@ -1,5 +1,14 @@
 import { shortId } from "#core/base";
-import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, startObstacle } from "#core/model";
+import {
+  consulServicesOf,
+  FAILING_CHECK_DETAIL,
+  failureText,
+  isSameVersion,
+  JobWait,
+  lastTrouble,
+  startObstacle,
+  type TaskEvent,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { readAllocationStub, servicesAt, type Store } from "#core/store";
 import { clipped, jobCommand, type Situation, taskArguments } from "./situation.ts";
@@ -10,6 +19,7 @@ import { clipped, jobCommand, type Situation, taskArguments } from "./situation.
  */
 const CHECKED_ALLOCATIONS_MAX = 100;
 const PARTS = { resources: false, taskStates: true };
+const MEMORY_REMEDY = "The task has run out of memory, so raise `memory` in its `resources` block.";
 
 /** Quotes the newest reason why a pending task of an allocation cannot start, or returns an empty string. */
 export function startObstacleAt(store: Store, slot: number): string {
@@ -17,6 +27,18 @@ export function startObstacleAt(store: Store, slot: number): string {
   return newest
     ? ` Task ${JSON.stringify(clipped(newest.task))} reported: ${clipped(newest.event.displayMessage)}`
     : "";
+}
+
+/** Quotes the reason why an allocation has failed, or returns an empty string. */
+export function failureAt(store: Store, slot: number): string {
+  const failure = lastTrouble(readAllocationStub(store, slot, PARTS).taskStates);
+  if (!failure) return "";
+  const reported = ` ${clipped(failureText(failure)).replace(/\.$/, "")}.`;
+  return wasOutOfMemory(failure.event) ? `${reported} ${MEMORY_REMEDY}` : reported;
+}
+
+function wasOutOfMemory({ details }: TaskEvent): boolean {
+  return details?.["oom_killed"] === "true";
 }
 
 /**
@@ -41,12 +63,17 @@ function restartWaitAt(store: Store, slot: number): JobWait | undefined {
     const task = clipped(name);
     const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
     const remedy =
-      exit.details?.["exit_code"] === "0" && exit.signal === 0
-        ? 'Services are restarted whenever they exit. Keep the program in the foreground, or use `type = "batch"` to run it once.'
-        : `Read its errors with \`drover alloc logs -stderr ${taskArguments(namespace, id, task)}\`.`;
+      exitRemedy(exit) ?? `Read its errors with \`drover alloc logs -stderr ${taskArguments(namespace, id, task)}\`.`;
     return empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy });
   }
   return undefined;
+}
+
+function exitRemedy(exit: TaskEvent): string | undefined {
+  if (wasOutOfMemory(exit)) return MEMORY_REMEDY;
+  return exit.details?.["exit_code"] === "0" && exit.signal === 0
+    ? 'Services are restarted whenever they exit. Keep the program in the foreground, or use `type = "batch"` to run it once.'
+    : undefined;
 }
 
 /**

@@ -221,7 +221,7 @@ describe("the explanation of a job whose allocation has failed", () => {
     const world = failing(policy);
     const { waits } = explain(world.store, START_MS + world.seconds * 1000);
     expect(waits).toMatchObject([{ kind: "reschedule", group: "web", untilMs: START_MS + 32_000 }]);
-    expect(waits?.[0]?.remedy).toMatch(/^See why with `drover alloc status \w{8}`/);
+    expect(waits?.[0]?.remedy).toMatch(/^See the details with `drover alloc status \w{8}`/);
   });
 
   test("says that no attempt is left", () => {
@@ -355,6 +355,14 @@ test("a task that waits for its restart is explained with its exit code", () => 
   expect(askAfter("running", [...events, { type: "Alloc Unhealthy" }])[0]).toBe("The job has a task that has exited.");
   expect(askAfter("running", events, {}, 2)[1]).toContain("2 of 2 allocations have a task that is waiting to restart.");
   expect(askAfter("running", [...events, { type: "Started" }])).toEqual(["The only allocation runs."]);
+});
+
+test("a task that has run out of memory gets advice on its resources", () => {
+  const exit = { type: "Terminated", exitCode: 137, displayMessage: "OOM", details: { oom_killed: "true" } } as const;
+  expect(askAfter("running", [exit, { type: "Restarting" }])[1]).toContain("raise `memory`");
+  expect(askAfter("running", [exit], { clientStatus: "failed" }).join()).toContain(
+    'Task "main": Terminated: OOM. The task has run out of memory',
+  );
 });
 
 test("a task that cannot start is explained with the newest reason that it gave", () => {

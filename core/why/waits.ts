@@ -16,7 +16,7 @@ import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { rolloutWaitOf } from "./rollout-waits.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
-import { checkWaits, restartWaits, serviceWaits, startObstacleAt } from "./task-reports.ts";
+import { checkWaits, failureAt, restartWaits, serviceWaits, startObstacleAt } from "./task-reports.ts";
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
@@ -217,14 +217,14 @@ function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation):
     const waits: JobWait[] = [];
     const delayed = ours.find((slot) => replacementMs(store, slot) !== undefined);
     if (delayed !== undefined) {
-      const message = `${allocationsText(later.length)} of group ${JSON.stringify(name)} failed and will be replaced after a delay.`;
+      const message = `${allocationsText(later.length)} of group ${JSON.stringify(name)} failed and will be replaced after a delay.${failureAt(store, delayed)}`;
       const untilMs = later.reduce((first, each) => Math.min(first, each), Infinity);
       const remedy = `${seeWhy(store, delayed)} The \`reschedule\` block of the group sets the delay.`;
       waits.push(empty(JobWait, { kind: "reschedule", group: name, message, remedy, untilMs }));
     }
     const [example] = final;
     if (example !== undefined) {
-      const message = `${allocationsText(final.length)} of group ${JSON.stringify(name)} failed, and no attempt is left.`;
+      const message = `${allocationsText(final.length)} of group ${JSON.stringify(name)} failed, and no attempt is left.${failureAt(store, example)}`;
       const remedy = `${seeWhy(store, example)} Correct the job, or try again with ${jobCommand("job eval -force-reschedule", job)}.`;
       waits.push(empty(JobWait, { kind: "failed", group: name, message, remedy }));
     }
@@ -233,7 +233,7 @@ function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation):
 }
 
 function seeWhy({ allocations }: Store, slot: number): string {
-  return `See why with \`drover alloc status ${shortId(allocations.idAt(slot))}\`.`;
+  return `See the details with \`drover alloc status ${shortId(allocations.idAt(slot))}\`.`;
 }
 
 /**
