@@ -41,6 +41,19 @@ test("succeeds once the allocations have run steadily for a while", async () => 
   expect(await monitorEvaluation(contextOf([running]).context, "e", false)).toBe(0);
 });
 
+test.each([
+  ["batch", "running", true],
+  ["batch", "complete", false],
+  ["service", "running", false],
+] as const)(
+  "for a %s allocation that is %s, warns that the result is open: %s",
+  async (jobType, clientStatus, warns) => {
+    const alloc = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus, jobType });
+    const { context, written } = contextOf([ok([alloc])]);
+    expect([await monitorEvaluation(context, "e", false), written.join().includes("not finished")]).toEqual([0, warns]);
+  },
+);
+
 describe("a task that has failed after three seconds and was restarted", () => {
   const events = (["Started", "Terminated", "Started"] as const).map((type, at) =>
     empty(TaskEvent, { type, timeMs: 3000 * at }),

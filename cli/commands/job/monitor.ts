@@ -14,7 +14,7 @@ import {
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure, explainObstacle } from "./failed-allocation.ts";
 import { followDeployment } from "./follow-deployment.ts";
-import { hintAtWhy } from "./why-hint.ts";
+import { hintAtWhy, jobCommand } from "./why-hint.ts";
 import { failureLines, failureTitle, idShower, timestamp } from "#cli/render";
 
 const POLL_MS = 1000;
@@ -194,7 +194,18 @@ class Monitor {
     if (stopped.length > 0) this.#reportStopped(stopped, allocs.length);
     if (late.length > 0)
       this.#title(`${late.length} of ${allocs.length} allocations do not run after ${SETTLE_MS_MAX / 1000} s`);
-    return failed.length + lost.length + stopped.length + late.length > 0 ? EXIT_FAILED : 0;
+    if (failed.length + lost.length + stopped.length + late.length > 0) return EXIT_FAILED;
+    this.#hintAtUnfinishedWork(allocs);
+    return 0;
+  }
+
+  #hintAtUnfinishedWork(allocs: readonly AllocListStub[]): void {
+    const running = allocs.find(
+      ({ jobType: type, clientStatus }) => isBatchJob({ type }) && clientStatus === "running",
+    );
+    if (!running) return;
+    const command = jobCommand("status", { id: running.jobId, namespace: running.namespace });
+    hint(this.#context, `the work has started but has not finished yet; \`${command}\` shows whether it succeeds`);
   }
 
   /** Shows only the first obstacle, because all allocations of a job usually have the same one. */
