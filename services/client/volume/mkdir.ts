@@ -1,5 +1,4 @@
 import { chmod, chown, mkdir } from "node:fs/promises";
-import { join } from "node:path";
 import { err, ok, product, type Result } from "#core/base";
 import type { HostVolume } from "#core/model";
 import { removeTree } from "#client/task";
@@ -15,14 +14,14 @@ const forms: ReadonlyMap<string, RegExp> = new Map([
 ]);
 
 /** Returns the built-in plugin, whose volumes are plain folders without a limit on their size. */
-export function mkdirPlugin(volumesDirectory: string): VolumePlugin {
-  const pathOf = ({ id, hostPath }: HostVolume): string => hostPath || join(volumesDirectory, id);
+export function mkdirPlugin(): VolumePlugin {
   return {
     version: product.version,
     async create(volume) {
       const checked = checkParameters(volume);
       if (!checked.ok) return checked;
-      const [hostPath, { mode, uid, gid }] = [pathOf(volume), volume.parameters ?? {}];
+      const { hostPath } = volume;
+      const { mode, uid, gid } = volume.parameters ?? {};
       const created = await mkdir(hostPath, { recursive: true, mode: PRIVATE_MODE });
       try {
         await chown(hostPath, Number(uid ?? UNCHANGED), Number(gid ?? UNCHANGED));
@@ -33,7 +32,7 @@ export function mkdirPlugin(volumesDirectory: string): VolumePlugin {
       }
       return ok({ hostPath, capacityBytes: 0 });
     },
-    delete: async (volume) => ok(await removeTree(pathOf(volume))),
+    delete: async ({ hostPath }) => ok(await removeTree(hostPath)),
   };
 }
 

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -16,8 +16,18 @@ async function opened() {
   for (const each of [pluginDirectory, stateDirectory]) mkdirSync(each);
   writeFileSync(join(pluginDirectory, "mute"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
   const config = { configured: [], volumesDirectory: join(folder, "volumes"), pluginDirectory };
-  const options = { config, stateDirectory, hostEnv: {}, timers: realTimers, logger: new MemoryLogger() };
-  return { volumes: orThrow(await NodeVolumes.open(options as never)), stateDirectory };
+  const logger = new MemoryLogger();
+  const open = async (volumesDirectory: string) => {
+    const options = {
+      config: { ...config, volumesDirectory },
+      stateDirectory,
+      hostEnv: {},
+      timers: realTimers,
+      logger,
+    };
+    return orThrow(await NodeVolumes.open(options as never));
+  };
+  return { volumes: await open(config.volumesDirectory), stateDirectory, folder, logger, open };
 }
 
 const wanted = (pluginId: string) =>
@@ -41,4 +51,30 @@ test("the data of an existing volume stays if its lost record cannot be written 
   symlinkSync("missing/file", join(stateDirectory, "volumes", `${volume.id}.json.new`));
   expect((await volumes.apply({ ...volume, hostPath })).ok).toBe(false);
   expect(existsSync(hostPath)).toBe(true);
+});
+
+test("a volume that has moved with the data directory is found in its new place", async () => {
+  const { volumes, folder, open } = await opened();
+  const volume = orThrow(await volumes.apply(wanted("mkdir")));
+  renameSync(join(folder, "volumes"), join(folder, "moved"));
+  const [next, path] = [await open(join(folder, "moved")), join(folder, "moved", volume.id)];
+  expect(await next.find("", "data")).toMatchObject({ value: { path } });
+  expect(await next.apply(volume)).toMatchObject({ value: { hostPath: path } });
+  expect(existsSync(join(folder, "volumes"))).toBe(false);
+});
+
+test("a volume that was only copied stays where it is, with a warning", async () => {
+  const { volumes, folder, logger, open } = await opened();
+  const { hostPath } = orThrow(await volumes.apply(wanted("mkdir")));
+  cpSync(join(folder, "volumes"), join(folder, "copy"), { recursive: true });
+  expect(await (await open(join(folder, "copy"))).find("", "data")).toMatchObject({ value: { path: hostPath } });
+  expect(JSON.stringify(logger.lines)).toContain(`still uses ${hostPath}`);
+});
+
+test("a change of a volume does not replace its missing folder with an empty one", async () => {
+  const { volumes } = await opened();
+  const volume = orThrow(await volumes.apply(wanted("mkdir")));
+  rmSync(volume.hostPath, { recursive: true });
+  expect(await volumes.apply(volume)).toMatchObject({ failure: { message: expect.stringContaining("is missing") } });
+  expect([existsSync(volume.hostPath), (await volumes.find("", "data")).ok]).toEqual([false, false]);
 });

@@ -1,4 +1,5 @@
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
 import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
 import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
 import { NodeCsi, type NodeCsiOptions } from "#client/csi";
@@ -54,8 +55,7 @@ export class NodeVolumes {
           hint: "rename the block in the agent's configuration",
         });
     }
-    for (const volume of volumes.#records.all)
-      if (isPlainPath(volume) && existsSync(volume.hostPath)) volumes.#usable.add(volume.id);
+    for (const volume of volumes.#records.all) if (isPlainPath(volume)) await volumes.#findFolder(volume);
     await volumes.#plugins.scan();
     return ok(volumes);
   }
@@ -92,8 +92,8 @@ export class NodeVolumes {
   async find(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
     const configured = this.#configured(name);
     const found = configured ? ok(configured) : await this.#restore(namespace, name);
-    const checked = found.ok ? checkHostPath(name, found.value.path) : found;
-    return checked.ok ? found : checked;
+    const checked = configured && checkHostPath(name, configured.path);
+    return checked?.ok === false ? checked : found;
   }
 
   /** Carries out the `operation` that a server asks for. The code `invalid` tells the server that a failure is final. */
@@ -103,9 +103,13 @@ export class NodeVolumes {
       if (!isUuid(id)) return err("invalid", `its id ${JSON.stringify(id)} is not a UUID`);
       // The built-in plugin never gets its path from a request, because it would delete whatever is there.
       const known = this.#records.named(name);
-      const own =
-        volume.pluginId === BUILT_IN ? { ...volume, hostPath: known?.id === id ? known.hostPath : "" } : volume;
-      return operation === "delete" ? this.#delete(own) : this.#create(own, volume.hostPath === "");
+      const hostPath = known?.id === id ? known.hostPath : join(this.#options.config.volumesDirectory, id);
+      const own = volume.pluginId === BUILT_IN ? { ...volume, hostPath } : volume;
+      if (operation === "delete") return this.#delete(own);
+      const isNew = volume.hostPath === "";
+      // The plugin would put an empty folder in the place of a missing one.
+      const found = isNew || own.pluginId !== BUILT_IN ? ok(own) : this.#locate(own);
+      return found.ok ? this.#create(found.value, isNew) : found;
     });
     this.#onChange?.();
     if (done.ok) return done;
@@ -117,6 +121,34 @@ export class NodeVolumes {
         hint,
       },
     );
+  }
+
+  async #findFolder(volume: HostVolume): Promise<void> {
+    const { id, name, namespace, hostPath } = volume;
+    const { config, logger } = this.#options;
+    // A failure is logged by the first review, which tries again.
+    if (!(await this.#restore(namespace, name)).ok) return;
+    const copy = otherFolderOf(volume, config.volumesDirectory);
+    if (copy !== undefined && this.#records.named(name)?.hostPath === hostPath)
+      logger.log("warn", `host volume ${name} still uses ${hostPath}, and not the copy in ${copy}`, {
+        hint: `to move volume ${shortId(id)}, stop its tasks and the agent, and replace the copy with the old folder`,
+      });
+  }
+
+  /** Finds the folder of a volume that exists already, also if it has moved together with the data directory. */
+  #locate(volume: HostVolume): Result<HostVolume> {
+    const { config, logger } = this.#options;
+    const { id, name, pluginId, hostPath } = volume;
+    if (existsSync(hostPath)) return ok(volume);
+    const moved = otherFolderOf(volume, config.volumesDirectory);
+    if (moved !== undefined) {
+      logger.log("info", `host volume ${name} has moved from ${hostPath} to ${moved}`);
+      return ok({ ...volume, hostPath: moved });
+    }
+    const place = pluginId === BUILT_IN ? join(config.volumesDirectory, id) : "that path";
+    return err("invalid", `the folder ${hostPath} of host volume ${JSON.stringify(name)} is missing on the node`, {
+      hint: `mount its disk, or move the data to ${place}; if the data is lost, delete the volume and create it again`,
+    });
   }
 
   #configured(name: string): ClientHostVolumeConfig | undefined {
@@ -196,8 +228,9 @@ export class NodeVolumes {
         return err("not_found", `this node has no host volume ${JSON.stringify(name)} in namespace ${namespace}`, {
           hint: "`drover volume status` lists the volumes",
         });
-      if (this.#usable.has(volume.id)) return ok(offerOf(volume));
-      const restored = isPlainPath(volume) ? existing(volume) : await this.#provide(volume);
+      const wasUsable = this.#usable.has(volume.id);
+      if (wasUsable && existsSync(volume.hostPath)) return ok(offerOf(volume));
+      const restored = wasUsable || isPlainPath(volume) ? this.#locate(volume) : await this.#provide(volume);
       if (!restored.ok) return restored;
       const saved =
         restored.value.hostPath === volume.hostPath ? ok(undefined) : await this.#records.put(restored.value);
@@ -231,6 +264,13 @@ export class NodeVolumes {
  */
 function isPlainPath({ pluginId }: HostVolume): boolean {
   return pluginId === "" || pluginId === BUILT_IN;
+}
+
+/** Returns the folder that a volume of the built-in plugin has in `volumesDirectory`, unless that is its recorded one. */
+function otherFolderOf({ id, pluginId, hostPath }: HostVolume, volumesDirectory: string): string | undefined {
+  const folder = join(volumesDirectory, id);
+  if (pluginId !== BUILT_IN || !existsSync(folder)) return undefined;
+  return existsSync(hostPath) && realpathSync(hostPath) === realpathSync(folder) ? undefined : folder;
 }
 
 function existing(volume: HostVolume): Result<HostVolume> {

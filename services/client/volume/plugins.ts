@@ -34,12 +34,11 @@ interface Examined {
  */
 export class VolumePlugins {
   readonly #options: PluginsOptions;
-  readonly #builtIn: VolumePlugin;
+  readonly #builtIn = mkdirPlugin();
   #external: ReadonlyMap<string, Examined | undefined> = new Map();
 
   constructor(options: PluginsOptions) {
     this.#options = options;
-    this.#builtIn = mkdirPlugin(options.config.volumesDirectory);
   }
 
   get attributes(): Record<string, string> {
