@@ -1,9 +1,16 @@
+import { getHeapStatistics } from "node:v8";
 import { err, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "#core/model";
 import type { JobLimits } from "#server/jobs";
 
 const CONFIGURED_PRIORITY_MAX = 32_766;
+/** The share of the heap for jobs. One namespace gets at most three quarters of it. */
+const JOB_HEAP_FRACTION_MAX = 0.6;
+
+export function jobBytesMax(): number {
+  return getHeapStatistics().heap_size_limit * JOB_HEAP_FRACTION_MAX;
+}
 
 export function jobLimits({ server, mesh }: AgentSettings): JobLimits {
   return {
@@ -11,6 +18,7 @@ export function jobLimits({ server, mesh }: AgentSettings): JobLimits {
     countMax: Math.min(server?.job_max_count || JOB_COUNT_MAX, JOB_COUNT_MAX),
     priorityMax: server?.job_max_priority ?? PRIORITY_MAX,
     priorityDefault: server?.job_default_priority ?? PRIORITY_DEFAULT,
+    bytesMax: jobBytesMax(),
     prefersNativeMesh: mesh?.provider === "native",
   };
 }

@@ -7,7 +7,7 @@ import { SchedulingMeter, TraceLinks } from "#server/telemetry";
 import { PlanApplier, type PlanApplierPorts, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
-import { trackedJobVersions } from "./job-limits.ts";
+import { jobBytesMax, trackedJobVersions } from "./job-limits.ts";
 import type { Machine } from "./machine.ts";
 
 const notLeading = Promise.resolve(noLeader);
@@ -131,6 +131,7 @@ function leaderOptions({ server = {} }: AgentOptions["settings"]): LeaderOptions
     schedulerDefaults: schedulerDefaults(server),
     garbageIntervalMs: server.job_gc_interval ?? 300_000,
     trackedVersions: trackedJobVersions(server),
+    jobBytesMax: jobBytesMax(),
     garbage: {
       evaluationAgeMs: server.eval_gc_threshold ?? defaultGarbageRules.evaluationAgeMs,
       batchEvaluationAgeMs: server.batch_eval_gc_threshold ?? defaultGarbageRules.batchEvaluationAgeMs,

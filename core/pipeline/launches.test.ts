@@ -3,8 +3,8 @@ import { type Command, encodeCommand, type Outcome, StateMachine } from "#core/f
 import type { Result } from "#core/base";
 import { type Job, ParameterizedJobConfig, PeriodicConfig } from "#core/model";
 import { empty } from "#core/schema";
-import { Store } from "#core/store";
-import { sampleJob } from "#test/models";
+import { jobBytes, Store } from "#core/store";
+import { sampleGroup, sampleJob } from "#test/models";
 import { Launches } from "./mod.ts";
 
 /** A region whose leader looks for due launches every second. */
@@ -12,6 +12,7 @@ class Region {
   launches = new Launches();
   nowMs: number;
   readonly #machine = new StateMachine(new Store());
+  jobBytesMax = Infinity;
   #index = 0;
 
   constructor(start: string) {
@@ -49,7 +50,7 @@ class Region {
   }
 
   look(): string[] {
-    const due = this.launches.takeDue(this.store, this.nowMs);
+    const due = this.launches.takeDue(this.store, this.nowMs, this.jobBytesMax);
     if (due.length === 0) return [];
     const before = new Set([...this.store.jobs.values()].map(({ id }) => id));
     const launches = due.map((launch) => ({ ...launch, evaluationId: `eval-${launch.jobId}-${launch.launchMs}` }));
@@ -236,4 +237,18 @@ test("jobs with many expressions are loaded and launched in smaller batches", ()
   region.launches = new Launches();
   region.launches.start(region.store);
   expect(batches()).toEqual([10, 10, 5]);
+});
+
+test("large jobs are launched in small batches, and only until their namespace has used its share", () => {
+  const region = new Region("2026-05-04T10:00:30Z");
+  const taskGroups = Array.from({ length: 3000 }, (_, at) => sampleGroup({ name: `g${at}`, count: 0 }));
+  for (const id of ["a", "b", "c"]) region.register(id, { specs: ["* * * * * * *"] }, { taskGroups });
+  region.store.putJob({ ...(region.store.job("default", "a") as Job), namespace: "other", taskGroups: [] });
+  region.changeLeader();
+  region.jobBytesMax = 12 * jobBytes(region.store.job("default", "a") as Job);
+  const launched = () => region.until(new Date(region.nowMs + 1000).toISOString()).map((line) => line.slice(9, 10));
+  const rounds = Array.from({ length: 12 }, launched);
+  expect(Math.max(...rounds.map(({ length }) => length))).toBeLessThan(4);
+  expect([...region.store.jobs.values("default")].length).toBe(6);
+  expect(rounds.at(-1)).toEqual(["a"]);
 });

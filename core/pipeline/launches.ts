@@ -1,7 +1,7 @@
 import { Heap } from "#core/base";
 import type { DueLaunch } from "#core/fsm";
 import { isScheduled, type Job } from "#core/model";
-import { dueLaunchMs, isLaunchEnding, rowKey, type Store } from "#core/store";
+import { dueLaunchMs, isLaunchEnding, jobBytes, rowKey, type Store } from "#core/store";
 
 /** The maximum number of launches in one log entry. */
 const AT_ONCE_MAX = 200;
@@ -11,6 +11,9 @@ const AT_ONCE_MAX = 200;
  * expression takes up to 0.3 ms, and is evaluated again after every launch of its job.
  */
 const EXPRESSIONS_MAX = 500;
+
+/** One call of `takeDue` returns launches whose jobs have about this size, because each launch stores a copy. */
+const BYTES_MAX = 8 * 1024 * 1024;
 
 interface Next extends Omit<DueLaunch, "evaluationId"> {
   readonly key: string;
@@ -44,21 +47,25 @@ export class Launches {
 
   /**
    * Removes and returns the launches that are due. A job that has missed several launches is launched once. A launch
-   * that would overlap with tasks that are still ending stays due.
+   * that would overlap with tasks that are still ending stays due, and so does one whose namespace has no room for it.
    */
-  takeDue(store: Store, nowMs: number): Next[] {
+  takeDue(store: Store, nowMs: number, jobBytesMax?: number): Next[] {
     this.#readSome(store, nowMs);
-    let expressions = 0;
+    let [expressions, bytes] = [0, 0];
     const [due, held]: [Next[], Next[]] = [[], []];
     for (let next = this.#heap.peek(); next !== undefined && next.launchMs <= nowMs; next = this.#heap.peek()) {
-      if (due.length === AT_ONCE_MAX || expressions >= EXPRESSIONS_MAX) break;
+      if (due.length === AT_ONCE_MAX || expressions >= EXPRESSIONS_MAX || bytes >= BYTES_MAX) break;
       this.#heap.pop();
       if (this.#next.get(next.key) !== next) continue;
       this.#next.delete(next.key);
       const job = store.job(next.namespace, next.jobId);
-      const isHeld = job !== undefined && isLaunchEnding(store, job);
-      if (!isHeld) expressions += expressionCountOf(job);
-      (isHeld ? held : due).push(next);
+      if (job && (!store.jobSizes.hasRoom(job.namespace, "job", jobBytesMax) || isLaunchEnding(store, job))) {
+        held.push(next);
+        continue;
+      }
+      expressions += expressionCountOf(job);
+      bytes += job ? jobBytes(job) : 0;
+      due.push(next);
     }
     this.putBack(held);
     return due;

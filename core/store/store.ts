@@ -26,6 +26,7 @@ import { CsiTables } from "./csi-tables.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { JobIndexes, type JobScalingPolicy } from "./job-indexes.ts";
+import { JobSizes } from "./job-sizes.ts";
 import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
@@ -63,6 +64,7 @@ export class Store {
   readonly allocations = new AllocationTable();
   readonly jobs = new SequencedTable<Job>((row) => row.modifyIndex);
   readonly jobVersions = new RowTable<Job>();
+  readonly jobSizes = new JobSizes();
   readonly summaries = new RowTable<JobSummary>();
   readonly submissions = new RowTable<JobSubmission>();
   readonly evaluations = new SequencedTable<Evaluation>((row) => row.createIndex);
@@ -231,13 +233,14 @@ export class Store {
     this.jobs.set(rowKey(job.namespace, job.id), job);
     this.#jobIndexes.put(job);
     this.csi.plugins.followJob(job.namespace, job.id, job);
-    this.jobVersions.set(versionKey(job.namespace, job.id, job.version), job);
     this.#note({ table: "jobs", id: job.id, namespace: job.namespace, kind: "upsert" });
-    this.#note({ table: "job_versions", id: job.id, namespace: job.namespace, kind: "upsert" });
+    this.putJobVersion(job);
   }
 
   putJobVersion(job: Job): void {
-    this.jobVersions.set(versionKey(job.namespace, job.id, job.version), job);
+    const key = versionKey(job.namespace, job.id, job.version);
+    this.jobSizes.replaceVersion(this.jobVersions.get(key), job);
+    this.jobVersions.set(key, job);
     this.#note({ table: "job_versions", id: job.id, namespace: job.namespace, kind: "upsert" });
   }
 
@@ -256,8 +259,11 @@ export class Store {
   }
 
   deleteJobVersion({ namespace, id, version }: Job): void {
-    this.jobVersions.delete(versionKey(namespace, id, version));
-    this.submissions.delete(versionKey(namespace, id, version));
+    const key = versionKey(namespace, id, version);
+    this.jobSizes.replaceVersion(this.jobVersions.get(key), undefined);
+    this.jobSizes.replaceSubmission(this.submissions.get(key), undefined);
+    this.jobVersions.delete(key);
+    this.submissions.delete(key);
     this.#note({ table: "job_versions", id, namespace, kind: "delete" });
   }
 
@@ -293,6 +299,7 @@ export class Store {
 
   putSubmission(submission: JobSubmission): void {
     const { namespace, jobId, version } = submission;
+    this.jobSizes.replaceSubmission(this.submission(namespace, jobId, version), submission);
     this.submissions.set(versionKey(namespace, jobId, version), submission);
     this.#note({ table: "job_submissions", id: jobId, namespace, kind: "upsert" });
   }

@@ -15,7 +15,7 @@ import { type Decision, filterInSteps, Prospects, scheduleInSteps } from "#core/
 import { readAllocationStub, type Store } from "#core/store";
 import { explainNodes } from "./nodes.ts";
 import { allocationsText, type Situation, unplacedIn } from "./situation.ts";
-import { failedLaunchOf, idleWaitOf, waitsOf } from "./waits.ts";
+import { failedLaunchOf, fullNamespaceWaitOf, idleWaitOf, waitsOf } from "./waits.ts";
 
 /** An answer explains at most this many groups, and counts the others. */
 const GROUPS_MAX = 10;
@@ -45,6 +45,8 @@ export interface ExplainScope {
   readonly node: number | undefined;
   /** Whether a node is connected. Only the leader knows that. */
   readonly isConnected?: ((nodeId: string) => boolean) | undefined;
+  /** The memory that the jobs of all namespaces may use together. */
+  readonly jobBytesMax?: number | undefined;
 }
 
 /**
@@ -54,7 +56,7 @@ export interface ExplainScope {
  */
 export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<JobExplanation> {
   const known = { jobId: job.id, namespace: job.namespace };
-  const idle = idleWaitOf(store, job, nowMs);
+  const idle = fullNamespaceWaitOf(store, job, scope.jobBytesMax) ?? idleWaitOf(store, job, nowMs);
   if (idle) {
     const failed = job.stop ? undefined : failedLaunchOf(store, job);
     const summary = failed ? `${idle.message} ${failed.message}` : idle.message;

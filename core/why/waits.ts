@@ -1,5 +1,14 @@
 import { ownMember, shortId } from "#core/base";
-import { hasEnded, isParameterized, isSilent, isSystemJob, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
+import {
+  hasEnded,
+  isParameterized,
+  isScheduled,
+  isSilent,
+  isSystemJob,
+  type Job,
+  JobWait,
+  nextPeriodicLaunchMs,
+} from "#core/model";
 import { empty } from "#core/schema";
 import {
   absenceEndMs,
@@ -59,6 +68,13 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
   const message = scheduleText(scheduledMs, untilMs);
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
   return empty(JobWait, { kind: "periodic", message, remedy, untilMs });
+}
+
+export function fullNamespaceWaitOf(store: Store, job: Job, bytesMax: number | undefined): JobWait | undefined {
+  const refusal = isScheduled(job) ? store.jobSizes.refusal(job.namespace, "job", bytesMax) : undefined;
+  if (!refusal || refusal.ok) return undefined;
+  const message = `The job is not launched, because ${refusal.failure.message}.`;
+  return empty(JobWait, { kind: "namespace-memory", message, remedy: `To make room, ${refusal.failure.hint}.` });
 }
 
 /** Reports that the latest finished launch of a periodic job has failed, which the job's own status does not show. */

@@ -24,19 +24,23 @@ export function nextLaunch(job: Job, nowMs: number): string | undefined {
  * Does the same as `nextLaunch`, but prefers the answer of the servers. Only they know which launches they have already
  * handled while a clock was ahead.
  */
-export async function readNextLaunch(context: Context, job: Job): Promise<string | undefined> {
-  if (!isScheduled(job)) return undefined;
-  const untilMs = (await readWait(context, job, "periodic"))?.untilMs;
-  return untilMs ? timestamp(untilMs) : nextLaunch(job, context.nowMs());
+export function knownNextLaunch(job: Job, waits: readonly JobWait[], nowMs: number): string | undefined {
+  const untilMs = waits.find(({ kind }) => kind === "periodic")?.untilMs;
+  return untilMs ? timestamp(untilMs) : nextLaunch(job, nowMs);
 }
 
-async function readWait({ api }: Context, { id, namespace }: Job, wanted: string): Promise<JobWait | undefined> {
+/** Reads what a periodic job waits for. The status of a job is shown even if that fails. */
+export async function readScheduleWaits(
+  { api }: Context,
+  { id, namespace, periodic }: Job,
+): Promise<readonly JobWait[]> {
+  if (periodic === null) return [];
   const explained = await api.read("job.why", JobExplanation, { params: { id }, query: { namespace } });
-  return explained.ok ? explained.value.waits?.find(({ kind }) => kind === wanted) : undefined;
+  return (explained.ok && explained.value.waits) || [];
 }
 
 /** Shows the jobs that a periodic or parameterized job has created. */
-export async function showChildren(context: Context, job: Job): Promise<number> {
+export async function showChildren(context: Context, job: Job, waits: readonly JobWait[]): Promise<number> {
   const { api, io } = context;
   const query = { namespace: job.namespace };
   const summary = await api.read("job.summary", JobSummary, { params: { id: job.id }, query });
@@ -57,8 +61,8 @@ export async function showChildren(context: Context, job: Job): Promise<number> 
   const title = isDispatched ? "Dispatched Jobs" : "Previously Launched Jobs";
   const none = `No ${isDispatched ? "dispatched" : "launched"} instances of this job found`;
   io.out(`\n${rows.length === 0 ? none : `${title}\n${columns([["ID", "Status"], ...rows])}`}\n`);
-  const failed = isDispatched ? undefined : await readWait(context, job, "failed-launch");
-  if (failed) hint(context, `${failed.message} ${failed.remedy}`);
+  for (const { kind, message, remedy } of waits)
+    if (kind === "failed-launch" || kind === "namespace-memory") hint(context, `${message} ${remedy}`);
   return 0;
 }
 

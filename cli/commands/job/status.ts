@@ -8,6 +8,7 @@ import {
   Job,
   JobListStub,
   JobSummary,
+  type JobWait,
   lastTrouble,
 } from "#core/model";
 import {
@@ -30,7 +31,7 @@ import {
   uiHint,
   wantsAllRegions,
 } from "#cli/shell";
-import { readNextLaunch, showChildren } from "./children.ts";
+import { knownNextLaunch, readScheduleWaits, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { regionsText } from "./follow-rollout.ts";
 import { latestDeployment } from "./latest-deployment.ts";
@@ -124,14 +125,15 @@ async function show(context: Context, wanted: string): Promise<number> {
   const job = await context.api.read("job.read", Job, { params, query });
   if (!job.ok) return fail(context, "Error querying job: ", job.failure);
   const isShort = context.flags.bool("short");
-  if (isShort || isParent(job.value)) context.io.out(`${await basics(job.value, context)}\n`);
-  const code = isShort ? 0 : await (isParent(job.value) ? showChildren : showDetails)(context, job.value);
+  const waits = await readScheduleWaits(context, job.value);
+  if (isShort || isParent(job.value)) context.io.out(`${basics(job.value, context, waits)}\n`);
+  const code = isShort ? 0 : await (isParent(job.value) ? showChildren : showDetails)(context, job.value, waits);
   if (code !== 0) return code;
   await uiHint(context, "View job details and metrics", jobPage(job.value));
   return 0;
 }
 
-async function basics(job: Job, context: Context): Promise<string> {
+function basics(job: Job, context: Context, waits: readonly JobWait[]): string {
   const pairs: (readonly [string, string | number | boolean])[] = [
     ["ID", job.id],
     ["Name", job.name],
@@ -145,7 +147,8 @@ async function basics(job: Job, context: Context): Promise<string> {
     ["Periodic", job.periodic !== null],
     ["Parameterized", isParameterized(job)],
   ];
-  if (job.periodic !== null) pairs.push(["Next Periodic Launch", (await readNextLaunch(context, job)) ?? "none"]);
+  if (job.periodic !== null)
+    pairs.push(["Next Periodic Launch", knownNextLaunch(job, waits, context.nowMs()) ?? "none"]);
   const inert = context.flags.bool("verbose") ? inertBlocks(job) : [];
   if (inert.length > 0) pairs.push(["Not acted on", inert.join(", ")]);
   return keyValues(pairs);
@@ -158,7 +161,7 @@ function inertBlocks(job: Job): string[] {
   );
 }
 
-async function showDetails(context: Context, job: Job): Promise<number> {
+async function showDetails(context: Context, job: Job, waits: readonly JobWait[]): Promise<number> {
   const { api, flags, io } = context;
   const options = { params: { id: job.id }, query: { namespace: job.namespace } };
   const summary = await api.read("job.summary", JobSummary, options);
@@ -187,7 +190,7 @@ async function showDetails(context: Context, job: Job): Promise<number> {
     Actions: actionTable(job),
     Allocations: allocationsOf(allocs.value, verbose, context.nowMs()),
   }).flatMap(([title, text]) => (text === undefined ? [] : `\n${title}\n${text}\n`));
-  io.out(`${await basics(job, context)}\n${sections.join("")}`);
+  io.out(`${basics(job, context, waits)}\n${sections.join("")}`);
   if (blocked !== undefined) hintAtWhy(context, job);
   return 0;
 }

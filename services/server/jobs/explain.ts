@@ -20,10 +20,11 @@ interface ExplainPorts {
   readonly nextTurn: () => Promise<void>;
   /** Aborts when nobody wants the answer any more. */
   readonly signal: AbortSignal;
+  readonly jobBytesMax?: number | undefined;
 }
 
 export async function explain(question: ExplainRequest, ports: ExplainPorts): Promise<Result<JobExplanation>> {
-  const { store, clock, signal } = ports;
+  const { store, clock, signal, jobBytesMax } = ports;
   const job = store.job(question.namespace, question.jobId);
   if (!job) return err("not_found", "job not found", { hint: "`drover job status` lists the jobs of a namespace" });
   const scope = scopeOf(store, job, question);
@@ -31,7 +32,10 @@ export async function explain(question: ExplainRequest, ports: ExplainPorts): Pr
   // Keep the store from reusing slots until all steps are done, because the steps refer to rows by slot.
   const held = store.hold();
   const { isConnected } = question;
-  const steps = untilAborted(explainJob(store, job, { ...scope.value, isConnected }, clock.nowMs()), signal);
+  const steps = untilAborted(
+    explainJob(store, job, { ...scope.value, isConnected, jobBytesMax }, clock.nowMs()),
+    signal,
+  );
   return inTurns(steps, ports).finally(() => held[Symbol.dispose]());
 }
 

@@ -1,10 +1,12 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { JobSubmission } from "#core/model";
+import { orThrow } from "#core/base";
+import { type Job, JobSubmission, ParameterizedJobConfig } from "#core/model";
 import { empty } from "#core/schema";
 import {
   AdmissionPolicies,
   JobChecker,
   JobComparer,
+  type JobLimits,
   JobParser,
   Jobs,
   PolicyEvaluator,
@@ -20,7 +22,8 @@ const submitter: Submitter = {
   onVerdict: () => {},
 };
 
-function jobsOf(region: ManualLeader, limits = { countMax: 50_000, priorityMax: 100, priorityDefault: 50 }): Jobs {
+function jobsOf(region: ManualLeader, more: Partial<JobLimits> = {}): Jobs {
+  const limits = { countMax: 50_000, priorityMax: 100, priorityDefault: 50, ...more };
   const timers = region.clock;
   return new Jobs({
     store: () => region.store,
@@ -92,4 +95,25 @@ test.each([
   expect(answer.ok && answer.value.error.slice(0, 100)).toContain("occurred");
   expect(JSON.stringify(answer).length).toBeLessThan(500_000);
   expect(checks).toHaveBeenCalledOnce();
+});
+
+test("a namespace that has used its share of the memory gets no new jobs until it purges some", async () => {
+  const region = new ManualLeader();
+  const jobs = jobsOf(region, { bytesMax: 1_000_000 });
+  const options = { enforceIndex: false, jobModifyIndex: 0, preserveCounts: false, preserveResources: false };
+  const register = (job: Job) =>
+    jobs.register({ ...options, job, submitter, warnings: [], submission: null, evalPriority: 0 });
+  const parent = sampleJob({ type: "batch", parameterizedJob: empty(ParameterizedJobConfig) });
+  await register({ ...parent, meta: { text: "x".repeat(100_000) } });
+  const request = { namespace: "default", jobId: "web", payload: null, meta: null, priority: 0, idPrefix: "" };
+  const dispatch = (idempotencyToken: string) => jobs.dispatch({ ...request, submitter, idempotencyToken });
+  const children: string[] = [];
+  for (const token of ["a", "b", "c", "d"]) children.push(orThrow(await dispatch(token)).jobId);
+  const refused = { failure: { code: "too_many", message: expect.stringContaining('namespace "default"') } };
+  expect([await dispatch("e"), await register(sampleJob({ id: "new" }))]).toMatchObject([refused, refused]);
+  expect([(await dispatch("a")).ok, (await register(parent)).ok]).toEqual([true, true]);
+  expect(region.store.jobSizes.hasRoom("other", "job", 1_000_000)).toBe(true);
+  const jobId = children[0] as string;
+  await jobs.deregister({ namespace: "default", jobId, purge: true, evalPriority: 0, noShutdownDelay: false });
+  expect((await dispatch("e")).ok).toBe(true);
 });

@@ -253,7 +253,8 @@ export class Jobs {
     nextTurn: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<Result<JobExplanation>> {
-    return explain(question, { store: this.#ports.store(), clock: this.#ports.clock, nextTurn, signal });
+    const { store, clock, limits } = this.#ports;
+    return explain(question, { store: store(), clock, nextTurn, signal, jobBytesMax: limits.bytesMax });
   }
 
   /** Returns the differences between the versions of each pair as a JSON list. */
@@ -299,6 +300,8 @@ export class Jobs {
   /** Attaches a name to a version of a job. Without `version`, the newest version is tagged. */
   async tag(tagging: Tagging): Promise<Result<Tagged>> {
     const { namespace, jobId, name, version } = tagging;
+    const refusal = this.#refuseSize(namespace, "version");
+    if (refusal) return refusal;
     const written = await this.#writeTag({
       ...tagging,
       version: version ?? 0,
@@ -361,11 +364,13 @@ export class Jobs {
     // Write the job that the policies checked. If the stored job is purged in the meantime, the preserved counts and
     // resources would otherwise be replaced with unchecked ones.
     return this.#ports.policies.enforce(sent.namespace, submitter, change, async ({ job = sent, warnings }) => {
+      const known = this.#ports.store().job(job.namespace, job.id);
       const refusal =
         this.refusePriority(registration.evalPriority) ??
+        this.#refuseSize(job.namespace, known ? "version" : "job") ??
         // A reverted version must be checked again, because the rules of the namespace may have changed since.
         refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
-        refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
+        refuseKindChange(known, job);
       return refusal ?? act({ ...registration, job, warnings: [...registration.warnings, ...warnings] });
     });
   }
@@ -409,6 +414,9 @@ export class Jobs {
     const job = this.#ports.store().job(namespace, jobId);
     const none = { evalId: "", index: 0, evalCreateIndex: 0, jobModifyIndex: 0, warnings: [] };
     if (!job) return ok(none);
+    // Every stop adds a version.
+    const excess = job.stop && !purge ? this.#refuseSize(namespace, "version") : undefined;
+    if (excess) return excess;
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-deregister", request.evalPriority);
     const written = await this.#ports.propose({
       name: "jobDeregister",
@@ -436,6 +444,8 @@ export class Jobs {
   /** Changes the count of a group. */
   scale({ submitter, ...scaling }: Scaling & Submitted): Promise<Result<Registered>> {
     const { store, policies, trackedVersions, limits } = this.#ports;
+    const refusal = scaling.count === null ? undefined : this.#refuseSize(scaling.namespace, "version");
+    if (refusal) return Promise.resolve(refusal);
     const change = () => scalingChange(store().job(scaling.namespace, scaling.jobId), scaling);
     return policies.enforce(scaling.namespace, submitter, change, async ({ warnings }) =>
       withWarnings(await scale(this.#ports, scaling, trackedVersions, limits.countMax), warnings),
@@ -445,15 +455,20 @@ export class Jobs {
   /** Launches a periodic job now, whatever its schedule says. */
   forceLaunch(namespace: string, jobId: string, submitter: Submitter): Promise<Result<Launched>> {
     const change = () => launchChange(this.#ports.store().job(namespace, jobId));
-    return this.#ports.policies.enforce(namespace, submitter, change, () => forceLaunch(this.#ports, namespace, jobId));
+    const launch = async () => this.#refuseSize(namespace, "job") ?? forceLaunch(this.#ports, namespace, jobId);
+    return this.#ports.policies.enforce(namespace, submitter, change, launch);
   }
 
   /** Creates a job from a parameterized one. */
   dispatch(request: Dispatch & Submitted): Promise<Result<Launched & Pick<Registered, "warnings">>> {
     const change = () => dispatchChange(this.#ports.store().job(request.namespace, request.jobId), request);
     return this.#ports.policies.enforce(request.namespace, request.submitter, change, async ({ warnings }) =>
-      withWarnings(await dispatch(this.#ports, request, this.#ports.limits.priorityMax), warnings),
+      withWarnings(await dispatch(this.#ports, request, this.#ports.limits), warnings),
     );
+  }
+
+  #refuseSize(namespace: string, kind: "job" | "version"): Result<never> | undefined {
+    return this.#ports.store().jobSizes.refusal(namespace, kind, this.#ports.limits.bytesMax);
   }
 
   #evaluation(job: Job, triggeredBy: EvaluationTrigger, evalPriority: number): Evaluation {

@@ -1,6 +1,7 @@
 import { type Clock, err, ok, type Random, type Result, uuidFrom } from "#core/base";
 import { type Command, dispatchFault, forceFault, type JobDispatch, type Outcome } from "#core/fsm";
 import type { Store } from "#core/store";
+import type { JobLimits } from "./admission.ts";
 
 export interface Launched {
   readonly jobId: string;
@@ -41,7 +42,11 @@ export async function forceLaunch(ports: StatePorts, namespace: string, jobId: s
 }
 
 /** Creates a job from a parameterized one. */
-export async function dispatch(ports: StatePorts, request: Dispatch, priorityMax: number): Promise<Result<Launched>> {
+export async function dispatch(
+  ports: StatePorts,
+  request: Dispatch,
+  { priorityMax, bytesMax }: Pick<JobLimits, "priorityMax" | "bytesMax">,
+): Promise<Result<Launched>> {
   const { namespace, jobId, payload, meta, priority, idempotencyToken, idPrefix } = request;
   const job = ports.store().job(namespace, jobId);
   const fault = dispatchFault(job, request);
@@ -52,6 +57,9 @@ export async function dispatch(ports: StatePorts, request: Dispatch, priorityMax
     const rule = `must have at most ${PREFIX_LENGTH_MAX} characters, and no spaces, control characters, "/./" or "/../"`;
     return err("bad_request", `the template for the id ${rule}`, { field: "IdPrefixTemplate" });
   }
+  const isRepeated = ports.store().dispatchedJob(namespace, jobId, idempotencyToken) !== undefined;
+  const refusal = isRepeated ? undefined : ports.store().jobSizes.refusal(namespace, "job", bytesMax);
+  if (refusal) return refusal;
   const evaluationId = uuidFrom(ports.random);
   const seconds = Math.floor(ports.clock.nowMs() / 1000);
   const suffix = `${idPrefix === "" ? "" : `${idPrefix}-`}${seconds}-${uuidFrom(ports.random).slice(0, 8)}`;
