@@ -15,6 +15,6 @@ export {
   jsonText,
 } from "./json-encode.ts";
 export { hasMoreJsonValues, nestsDeeperThan, parseJson } from "./json-parse.ts";
-export { indentJson } from "./json-indent.ts";
+export { indentedParts, indentJson } from "./json-indent.ts";
 export { fieldsOf, wireName, wireNameIn } from "./names.ts";
 export { formatTime, INSTANT_MAX_MS, parseTime } from "./time.ts";

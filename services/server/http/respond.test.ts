@@ -30,3 +30,13 @@ test("each character of a header is sent as one byte", async () => {
   const { headers } = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   expect(headers.get("X-Nomad-NextToken")).toBe(token);
 });
+
+test.each(["json", "list"] as const)("a long %s reply is indented in short parts", async (kind) => {
+  const value = [Array.from({ length: 30_000 }, (_, at) => ({ at, list: [] }))];
+  const reply = kind === "json" ? { kind, json: JSON.stringify(value) } : { kind, items: [JSON.stringify(value[0])] };
+  const { body } = await respond(reply, { pretty: true, gzip: false, extraHeaders: {}, yieldQueue: new YieldQueue() });
+  const parts: string[] = [];
+  if (!Buffer.isBuffer(body)) for await (const part of body) parts.push(part.toString());
+  expect(parts.join("")).toBe(`${JSON.stringify(value, null, 4)}\n`);
+  expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(200_000);
+});

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { promisify } from "node:util";
 import { createGzip, gzip } from "node:zlib";
-import { indentJson } from "#core/wire";
+import { indentedParts, indentJson } from "#core/wire";
 import type { YieldQueue } from "./json-list.ts";
 import type { Reply } from "./reply.ts";
 
@@ -36,6 +36,8 @@ export function respond(reply: Reply, options: RespondOptions): Promise<Outgoing
     return { status: 200, headers: { ...common, "Content-Type": reply.contentType }, body: reply.chunks };
   if (reply.kind === "list") return respondList(reply, common, options);
   if (reply.kind === "empty") return { status: reply.status, headers: common, body: Buffer.alloc(0) };
+  if (reply.kind === "json" && options.pretty && reply.json.length > PART_LENGTH)
+    return { ...inParts(joined(indentedParts(reply.json), ["\n"]), common, options), status: reply.status ?? 200 };
   const contentType = reply.kind === "json" ? "application/json" : reply.kind === "html" ? HTML : TEXT;
   const headers = { "Content-Type": contentType, ...common, ...(options.gzip && { "Content-Encoding": "gzip" }) };
   const status = reply.status ?? 200;
@@ -71,7 +73,16 @@ function respondList(
   // `bodies`, where it would be stored as the unindented form.
   const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
   if (second.done) return respond(short, { ...options, pretty: false });
-  const body = Readable.from(options.yieldQueue.paced(joined([first, second.value], parts)), { objectMode: false });
+  return inParts(joined([first, second.value], parts), headers, options);
+}
+
+/** Sends JSON whose parts are only produced when the caller is ready for them. */
+function inParts(
+  parts: Iterator<string>,
+  headers: Readonly<Record<string, string>>,
+  options: RespondOptions,
+): Outgoing {
+  const body = Readable.from(options.yieldQueue.paced(parts), { objectMode: false });
   const common = { "Content-Type": "application/json", ...headers };
   if (!options.gzip) return { status: 200, headers: common, body };
   return {
@@ -81,7 +92,7 @@ function respondList(
   };
 }
 
-function* joined(first: readonly string[], rest: Iterable<string>): Generator<string> {
+function* joined(first: Iterable<string>, rest: Iterable<string>): Generator<string> {
   yield* first;
   yield* rest;
 }
@@ -91,10 +102,13 @@ function* partsOf(items: readonly string[], pretty: boolean): Generator<string, 
   const [separator, end] = pretty && items.length > 0 ? [",\n    ", "\n]\n"] : [",", pretty ? "]\n" : "]"];
   let part = pretty && items.length > 0 ? "[\n    " : "[";
   for (const [at, item] of items.entries()) {
-    part += (at === 0 ? "" : separator) + (pretty ? indentJson(item).replaceAll("\n", "\n    ") : item);
-    if (part.length < PART_LENGTH) continue;
-    yield part;
-    part = "";
+    if (at > 0) part += separator;
+    for (const piece of pretty ? indentedParts(item, "    ", 1) : [item]) {
+      part += piece;
+      if (part.length < PART_LENGTH) continue;
+      yield part;
+      part = "";
+    }
   }
   yield part + end;
 }
