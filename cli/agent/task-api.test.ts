@@ -12,11 +12,11 @@ import { connectInProcess } from "./server-api.ts";
  * Returns a function that connects to the Task API as a task of `job`, and sends `bytes`. The requests arrive at
  * `listener`.
  */
-function taskApi(listener: RequestListener): (job: string, bytes: string) => Duplex {
+function taskApi(listener: RequestListener): (job: string, bytes: string, namespace?: string) => Duplex {
   const server = createServer(listener);
   const api = new TaskApi(() => connectInProcess({ connected: (socket) => server.emit("connection", socket) }));
-  return (job, bytes) => {
-    const task = connectInProcess({ connected: (socket) => api.serve(socket, job) });
+  return (jobId, bytes, namespace = "default") => {
+    const task = connectInProcess({ connected: (socket) => api.serve(socket, { namespace, jobId }) });
     onTestFinished(() => void task.destroy());
     task.write(bytes);
     return task;
@@ -38,6 +38,15 @@ test("a job with too many open requests does not block other jobs, and recovers 
   for (const connection of greedy) connection.destroy();
   await until("the requests have ended", () => waiting === 0);
   expect(await ask("greedy")).toContain(" 200 ");
+});
+
+test("the jobs of one namespace cannot take the Task API from another", async () => {
+  let waiting = 0;
+  const send = taskApi(({ url }, response) => void (url === "/wait" ? waiting++ : response.end()));
+  for (let at = 0; at < 160; at++) send(`job-${at}`, "GET /wait HTTP/1.1\r\nHost: a\r\n\r\n", "greedy");
+  await until("the requests wait", () => waiting === 128);
+  expect(await text(send("one", "GET / HTTP/1.0\r\n\r\n", "greedy"))).toContain(" 429 ");
+  expect(await text(send("one", "GET / HTTP/1.0\r\n\r\n", "modest"))).toContain(" 200 ");
 });
 
 test("a large response is sent only as fast as the task reads it", async () => {

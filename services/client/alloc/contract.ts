@@ -59,7 +59,7 @@ export interface AllocEnvironment {
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
   /** Serves a connection to the API socket of a task. Limits apply to all tasks with the same `job` together. */
-  readonly serveTask: (socket: Duplex, job: string) => void;
+  readonly serveTask: (socket: Duplex, owner: { readonly namespace: string; readonly jobId: string }) => void;
   readonly serveProxy?: ServeProxy | undefined;
   readonly allocDirectory: string;
   readonly stateDirectory: string;

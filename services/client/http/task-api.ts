@@ -14,6 +14,9 @@ const JOB_REQUESTS_MAX = 64;
  * allows them by default.
  */
 const NODE_REQUESTS_MAX = 128;
+/** Namespaces that use little may exceed the limits of the node, so that the jobs of one team cannot lock out the others. */
+const CONNECTION_RESERVE = { each: 32, all: 256 };
+const REQUEST_RESERVE = { each: 6, all: 20 };
 /**
  * The maximum number of headers in a task's request. Node ignores all headers after roughly the first thousand, so
  * without this limit a task could make the API overlook `TASK_HEADER`, which is added last.
@@ -21,31 +24,57 @@ const NODE_REQUESTS_MAX = 128;
 const HEADERS_MAX = 100;
 const TOO_MANY = "the tasks of this job or this node have too many open requests";
 
+/** The job of a task, or the parent that has launched that job. */
+interface TaskOwner {
+  readonly namespace: string;
+  readonly jobId: string;
+}
+
 interface TaskConnection {
-  readonly job: string;
+  readonly owner: TaskOwner;
   readonly requests: Set<Duplex>;
+}
+
+class OwnerQuota {
+  readonly #jobs: CallerQuota;
+  readonly #namespaces: CallerQuota;
+
+  constructor(jobMax: number, nodeMax: number, reserve: typeof REQUEST_RESERVE) {
+    this.#jobs = new CallerQuota(jobMax);
+    this.#namespaces = new CallerQuota(nodeMax, nodeMax, reserve);
+  }
+
+  take({ namespace, jobId }: TaskOwner): boolean {
+    const job = `${namespace}/${jobId}`;
+    return this.#jobs.held(job) < this.#jobs.each && this.#namespaces.take(namespace) && this.#jobs.take(job);
+  }
+
+  release({ namespace, jobId }: TaskOwner): void {
+    this.#jobs.release(`${namespace}/${jobId}`);
+    this.#namespaces.release(namespace);
+  }
 }
 
 /** Passes the requests from the sockets of all tasks to the HTTP API of this agent, and marks where they come from. */
 export class TaskApi {
   readonly #connect: () => Duplex;
   readonly #connections = new WeakMap<Duplex, TaskConnection>();
-  readonly #connectionQuota = new CallerQuota(JOB_CONNECTIONS_MAX, NODE_CONNECTIONS_MAX);
-  readonly #requestQuota = new CallerQuota(JOB_REQUESTS_MAX, NODE_REQUESTS_MAX);
+  readonly #connectionQuota = new OwnerQuota(JOB_CONNECTIONS_MAX, NODE_CONNECTIONS_MAX, CONNECTION_RESERVE);
+  readonly #requestQuota = new OwnerQuota(JOB_REQUESTS_MAX, NODE_REQUESTS_MAX, REQUEST_RESERVE);
   #server: Server | undefined;
 
   constructor(connect: () => Duplex) {
     this.#connect = connect;
   }
 
-  serve(socket: Duplex, job: string): void {
-    if (!this.#connectionQuota.take(job)) return void socket.destroy();
+  serve(socket: Duplex, owner: TaskOwner): void {
+    if (!this.#connectionQuota.take(owner)) return void socket.destroy();
     const requests = new Set<Duplex>();
-    this.#connections.set(socket, { job, requests });
+    this.#connections.set(socket, { owner, requests });
     socket
       .on("error", () => undefined)
       .once("close", () => {
-        this.#connectionQuota.release(job);
+        this.#connectionQuota.release(owner);
         for (const request of requests) request.destroy();
       });
     this.#server ??= this.#createServer();
@@ -81,14 +110,14 @@ export class TaskApi {
    * are open.
    */
   #admit({ socket, headers }: IncomingMessage): Duplex | undefined {
-    const { job, requests } = this.#connections.get(socket) as TaskConnection;
-    if (!this.#requestQuota.take(job)) return undefined;
+    const { owner, requests } = this.#connections.get(socket) as TaskConnection;
+    if (!this.#requestQuota.take(owner)) return undefined;
     headers[TASK_HEADER] = "true";
     const api = this.#connect();
     requests.add(api);
     return api.once("close", () => {
       requests.delete(api);
-      this.#requestQuota.release(job);
+      this.#requestQuota.release(owner);
     });
   }
 }

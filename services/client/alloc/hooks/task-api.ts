@@ -13,7 +13,7 @@ export const taskApi: TaskHook = {
   runsAtTakeover: true,
   isNeeded: () => true,
   run({ environment, allocation, job, task, taskPlaces, sockets, control }) {
-    const owner = `${job.namespace}/${job.parentId || job.id}`;
+    const owner = { namespace: job.namespace, jobId: job.parentId || job.id };
     const opened = openApiSocket({ taskPlaces, sockets }, (socket) => environment.serveTask(socket, owner));
     if (opened.ok) control.keepOpen(opened.value);
     else if (!existsSync(taskPlaces.root)) {
