@@ -36,8 +36,12 @@ test("a scrape of 10,000 jobs takes many short turns, and concurrent scrapes sha
   const [first, second] = await Promise.all([page.read("prometheus"), page.read("prometheus")]);
   isDone = true;
   expect([collections, first === second]).toEqual([1, true]);
-  expect(first.parts.join("").match(/^nomad_nomad_job_summary_running\{.*\} 10$/gm)).toHaveLength(JOBS);
-  expect(Math.max(...first.parts.map(({ length }) => length))).toBeLessThan(300_000);
+  expect(
+    Array.from(first.body)
+      .join("")
+      .match(/^nomad_nomad_job_summary_running\{.*\} 10$/gm),
+  ).toHaveLength(JOBS);
+  expect(Math.max(...Array.from(first.body).map(({ length }) => length))).toBeLessThan(300_000);
   expect(mostInTurn).toBeLessThan(4 * JOBS);
   expect(turns).toBeGreaterThan(10);
 });
@@ -45,4 +49,42 @@ test("a scrape of 10,000 jobs takes many short turns, and concurrent scrapes sha
 test("without -dev, the Prometheus format is refused unless it is enabled", async () => {
   const telemetry = orThrow(createTelemetry({}, "box", { clock: systemClock, random: systemRandom }));
   expect(await new MetricsPage(telemetry, false).read("prometheus")).toMatchObject({ status: 415 });
+});
+
+function pageOfLongNames(): MetricsPage {
+  const store = new Store();
+  const counts = empty(TaskGroupSummary);
+  const summary = Object.fromEntries(Array.from({ length: 5000 }, (_, at) => [`group-${at}`, counts]));
+  for (const [namespace, id] of [
+    ["a", "x".repeat(1000)],
+    ["b", "web"],
+  ] as const) {
+    store.putJob(sampleJob({ namespace, id }));
+    store.putSummary(empty(JobSummary, { namespace, jobId: id, summary }));
+  }
+  let nowMs = 0;
+  // Every look at this clock takes ten times as long as the one before, so no answer is reused.
+  const clock = { ...systemClock, monotonicMs: () => (nowMs = nowMs * 10 + 1) };
+  const settings = { prefix_filter: ["+nomad.nomad.job_summary.lost"], filter_default: false };
+  const telemetry = orThrow(createTelemetry(settings, "box", { clock, random: systemRandom }));
+  telemetry.metrics.addCollector(() => regionGauges(store, { health: () => err("no_leader", "") }, telemetry.settings));
+  return new MetricsPage(telemetry, true);
+}
+
+test("long names neither inflate the answer nor displace the jobs of another namespace", async () => {
+  const lines = Array.from((await pageOfLongNames().read("prometheus")).body)
+    .join("")
+    .split("\n");
+  const countOf = (namespace: string) => lines.filter((line) => line.includes(`namespace="${namespace}"`)).length;
+  expect([countOf("a"), countOf("b")]).toEqual([2500, 5000]);
+});
+
+test("a reader that stalls does not keep its answer in memory beside many newer ones", async () => {
+  const page = pageOfLongNames();
+  const stalled = (await page.read("prometheus")).body[Symbol.iterator]();
+  for (let scrapes = 0; scrapes < 4; scrapes++) {
+    expect(stalled.next().done).toBe(false);
+    await page.read("prometheus");
+  }
+  expect(() => stalled.next()).toThrow("cut off");
 });

@@ -9,21 +9,41 @@ const PART_LENGTH = 256 * 1024;
  * read the metrics, and could otherwise keep a large region's leader busy with them.
  */
 const REUSE_FACTOR = 4;
+/** The maximum number of long answers in memory. Each reader that stalls would otherwise keep one of its own. */
+const KEPT_MAX = 4;
 
 const JSON_FORMAT = { contentType: "application/json", piecesOf: metricsJsonPieces };
 const PROMETHEUS = {
   contentType: "text/plain; version=0.0.4; charset=utf-8; escaping=underscores",
   piecesOf: prometheusPieces,
 };
-const REFUSED = { status: 415, contentType: "text/plain; charset=utf-8", parts: ["Prometheus is not enabled"] };
+const REFUSED = { status: 415, contentType: "text/plain; charset=utf-8", body: "Prometheus is not enabled" };
 
 type Format = typeof JSON_FORMAT;
+
+class LongBody implements Iterable<string> {
+  #parts: readonly string[] | undefined;
+
+  constructor(parts: readonly string[]) {
+    this.#parts = parts;
+  }
+
+  drop(): void {
+    this.#parts = undefined;
+  }
+
+  *[Symbol.iterator](): Generator<string> {
+    for (let at = 0; at < (this.#parts?.length ?? 0); at++) yield this.#parts?.[at] as string;
+    if (!this.#parts) throw new Error("a reader of the metrics was cut off, because it is slower than their updates");
+  }
+}
 
 /** Answers `/v1/metrics`. Requests that arrive while an answer is being built share it. */
 export class MetricsPage {
   readonly #telemetry: Telemetry;
   readonly #allowsPrometheus: boolean;
   readonly #latest = new Map<Format, { readonly answer: Promise<MetricsAnswer>; untilMs: number }>();
+  readonly #kept: WeakRef<LongBody>[] = [];
 
   constructor(telemetry: Telemetry, isDev: boolean) {
     this.#telemetry = telemetry;
@@ -40,7 +60,7 @@ export class MetricsPage {
     this.#latest.set(format, latest);
     const answer = await latest.answer.finally(() => (latest.untilMs = 0));
     const endMs = clock.monotonicMs();
-    if (answer.parts.length > 1) latest.untilMs = endMs + REUSE_FACTOR * (endMs - startMs);
+    if (typeof answer.body !== "string") latest.untilMs = endMs + REUSE_FACTOR * (endMs - startMs);
     return answer;
   };
 
@@ -56,6 +76,12 @@ export class MetricsPage {
       length += piece.length;
       yield;
     }
-    return { status: 200, contentType, parts: [...parts, pieces.join("")] };
+    const last = pieces.join("");
+    return { status: 200, contentType, body: parts.length === 0 ? last : this.#keep(new LongBody([...parts, last])) };
+  }
+
+  #keep(body: LongBody): LongBody {
+    if (this.#kept.push(new WeakRef(body)) > KEPT_MAX) this.#kept.shift()?.deref()?.drop();
+    return body;
   }
 }

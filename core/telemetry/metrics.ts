@@ -6,6 +6,10 @@ import { type Labels, type LabelsOf, type Metric, type MetricName, metricTable }
 export const SERIES_MAX = 1000;
 /** The maximum number of label sets of a gauge. Further ones are left out. */
 const READINGS_MAX = 20_000;
+/** Users choose the labels, so a set of a gauge counts once more towards its limit for each part of this length. */
+const LABELS_LENGTH = 192;
+/** Longer labels of a counter or a summary are added up with those beyond the limit. */
+const SERIES_LABELS_LENGTH_MAX = 512;
 /** A series about a job is forgotten after this time without a value, because jobs come and go. */
 const IDLE_MS = 600_000;
 const OVERFLOW = "_other";
@@ -98,9 +102,10 @@ export class Metrics {
   /** Reads all gauges, in steps between which other work may be done. */
   *snapshot(): Generator<undefined, MetricsSnapshot, undefined> {
     const gauges = new Map<MetricName, Reading[]>();
+    const weights = new Map<MetricName, number>();
     for (const collector of this.#collectors)
       for (const each of collector()) {
-        if (each && this.#families.has(each.name)) this.#addReading(gauges, each);
+        if (each && this.#families.has(each.name)) this.#addReading(gauges, weights, each);
         yield;
       }
     const used = [...this.#families].filter(([, family]) => family.size > 0);
@@ -114,15 +119,17 @@ export class Metrics {
     };
   }
 
-  #addReading(gauges: Map<MetricName, Reading[]>, added: Reading): void {
+  #addReading(gauges: Map<MetricName, Reading[]>, weights: Map<MetricName, number>, added: Reading): void {
+    const weight = (weights.get(added.name) ?? 0) + weightOf(added.labels);
+    if (weight > READINGS_MAX) return this.count("drover.telemetry.dropped", { kind: "series" });
+    weights.set(added.name, weight);
     const readings = gauges.get(added.name);
-    if (!readings) gauges.set(added.name, [added]);
-    else if (readings.length < READINGS_MAX) readings.push(added);
-    else this.count("drover.telemetry.dropped", { kind: "series" });
+    if (readings) readings.push(added);
+    else gauges.set(added.name, [added]);
   }
 
   #create(name: MetricName, family: Map<string, Series>, wanted: Labels): Series {
-    const isFull = family.size >= SERIES_MAX;
+    const isFull = family.size >= SERIES_MAX || lengthOf(wanted) > SERIES_LABELS_LENGTH_MAX;
     const labels = isFull ? Object.fromEntries(Object.keys(wanted).map((label) => [label, OVERFLOW])) : wanted;
     const key = isFull ? OVERFLOW : keyOf(labels);
     const series = family.get(key) ?? new Series(labels, this.#clock.nowMs(), metricTable[name].type === "summary");
@@ -130,6 +137,15 @@ export class Metrics {
     if (isFull) this.count("drover.telemetry.dropped", { kind: "series" });
     return series;
   }
+}
+
+/** Returns how often a set of labels counts towards the limit of a gauge. */
+export function weightOf(labels: Labels): number {
+  return 1 + Math.floor(lengthOf(labels) / LABELS_LENGTH);
+}
+
+function lengthOf(labels: Labels): number {
+  return Object.values(labels).reduce((sum, { length }) => sum + length, 0);
 }
 
 function keyOf(labels: Labels): string {

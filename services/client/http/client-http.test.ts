@@ -16,7 +16,7 @@ function createAgent(): ClientHttp {
     region: "global",
     self: () => "{}",
     diagnose: () => Promise.reject(new Error("these tests do not ask about the agent")),
-    metrics: async () => ({ status: 200, contentType: "application/json", parts: ["{}"] }),
+    metrics: async () => ({ status: 200, contentType: "application/json", body: "{}" }),
     health: () => ({ ok: true, message: "ok" }),
     uiEnabled: false,
     readUiFile: () => Promise.reject(new Error("these tests do not open the web UI")),

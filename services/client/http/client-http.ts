@@ -146,9 +146,9 @@ export class ClientHttp {
 
   #metrics(request: IncomingMessage, response: ServerResponse): void {
     const send = async (): Promise<void> => {
-      const { status, contentType, parts } = await this.#ports.metrics(queryOf(request).get("format") ?? "");
+      const { status, contentType, body } = await this.#ports.metrics(queryOf(request).get("format") ?? "");
       response.writeHead(status, { ...this.#ports.responseHeaders, "Content-Type": contentType });
-      await pipeline(parts, response);
+      await pipeline(typeof body === "string" ? [body] : body, response);
     };
     this.#answerOpenly(request, response, () => void send().catch(() => response.destroy()));
   }

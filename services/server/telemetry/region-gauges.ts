@@ -1,6 +1,6 @@
-import { jobStatuses } from "#core/model";
+import { type Job, jobStatuses } from "#core/model";
 import type { Store } from "#core/store";
-import { jobLabels, type LabelsOf, type Reading, reading, type Telemetry } from "#core/telemetry";
+import { jobLabels, type LabelsOf, type Reading, reading, type Telemetry, weightOf } from "#core/telemetry";
 import type { Membership } from "#server/membership";
 
 const SUMMARY_COUNTS = ["queued", "starting", "running", "complete", "failed", "lost", "unknown"] as const;
@@ -44,17 +44,35 @@ function* nodeGauges(store: Store): Generator<Reading | undefined> {
 
 function* jobGauges(store: Store, showsDispatched: boolean): Generator<Reading | undefined> {
   const statuses = new Map<string, number>();
+  const namespaces = new Map<string, Job[]>();
   for (const job of store.jobs.clone().values()) {
     yield;
     statuses.set(job.status, (statuses.get(job.status) ?? 0) + 1);
+    if (!showsDispatched && jobLabels(job).dispatch_id !== "") continue;
+    if (!namespaces.has(job.namespace)) namespaces.set(job.namespace, []);
+    namespaces.get(job.namespace)?.push(job);
+  }
+  // Gauges are cut off at a limit. The namespaces take turns, so that the jobs of one cannot displace those of the others.
+  const turns = new Set([...namespaces.values()].map((jobs) => groupGauges(store, jobs)));
+  while (turns.size > 0)
+    for (const groups of turns) {
+      const next = groups.next();
+      if (next.done) turns.delete(groups);
+      else yield* next.value;
+    }
+  for (const status of jobStatuses) yield reading(`nomad.nomad.job_status.${status}`, statuses.get(status) ?? 0);
+}
+
+/** Returns the gauges of one group in each turn. A group with long labels then sits out as many turns as it has used. */
+function* groupGauges(store: Store, jobs: readonly Job[]): Generator<readonly Reading[]> {
+  for (const job of jobs) {
     const ofJob = jobLabels(job);
-    if (ofJob.dispatch_id !== "" && !showsDispatched) continue;
     for (const [group, counts] of Object.entries(store.summary(job.namespace, job.id)?.summary ?? {})) {
       const labels = { ...ofJob, task_group: group };
-      for (const name of SUMMARY_COUNTS) yield reading(`nomad.nomad.job_summary.${name}`, counts[name], labels);
+      yield SUMMARY_COUNTS.map((name) => reading(`nomad.nomad.job_summary.${name}`, counts[name], labels));
+      for (let turns = weightOf(labels); turns > 1; turns--) yield [];
     }
   }
-  for (const status of jobStatuses) yield reading(`nomad.nomad.job_status.${status}`, statuses.get(status) ?? 0);
 }
 
 function* quotaGauges({ quotas }: Store): Generator<Reading> {

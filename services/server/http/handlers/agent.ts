@@ -29,9 +29,9 @@ const health: Handler = (request, ports) => {
 };
 
 const metrics: Handler = async (request, ports) => {
-  const { status, contentType, parts } = await ports.agent.metrics(request.query("format") ?? "");
-  if (parts.length > 1) return { kind: "stream", contentType, chunks: Readable.from(parts) };
-  const [body = ""] = parts;
+  const { status, contentType, body } = await ports.agent.metrics(request.query("format") ?? "");
+  if (typeof body !== "string")
+    return { kind: "stream", contentType, chunks: Readable.from(body, { highWaterMark: 1 }) };
   return contentType === "application/json" ? json(body) : text(body, status, { "Content-Type": contentType });
 };
 
