@@ -222,3 +222,13 @@ test("a job that was scaled to zero is not collected as garbage", async () => {
   while (!step.done) step = search.next();
   expect(step.value.jobs).toEqual([]);
 });
+
+test("a job with thousands of policies causes few writes and evaluations", async () => {
+  const job = jobWith({ strategy: { "fixed-value": { value: 1 } } }, { evaluation_interval: "1s", cooldown: "0s" });
+  const [group] = job.taskGroups as [TaskGroup];
+  const taskGroups = Array.from({ length: 2000 }, (_, at) => ({ ...group, name: `g${at}`, count: 0 }));
+  const region = new Region({ ...job, type: "batch", taskGroups });
+  await region.after(3);
+  expect(region.writes).toBeGreaterThan(1);
+  expect(region.writes).toBeLessThan(5);
+});

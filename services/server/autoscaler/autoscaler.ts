@@ -2,6 +2,7 @@ import { type AutoscalerSettings, readPolicy, type Standing } from "#core/autosc
 import type { Clock } from "#core/base";
 import type { ScalingStatus } from "#core/model";
 import { type ChangeSet, type JobScalingPolicy, rowKey, type Store } from "#core/store";
+import { NamespacePace } from "./pace.ts";
 import { PolicyRun } from "./policy-run.ts";
 import type { AutoscalerPorts } from "./ports.ts";
 import { eventsOf, rivalIn } from "./situation.ts";
@@ -22,6 +23,7 @@ export class Autoscaler implements ScalingStatuses {
   readonly #ports: AutoscalerPorts;
   readonly #sources: Sources;
   readonly #jobs = new Map<string, Followed>();
+  readonly #paces = new Map<string, NamespacePace>();
 
   constructor(ports: AutoscalerPorts) {
     this.#ports = ports;
@@ -53,12 +55,15 @@ export class Autoscaler implements ScalingStatuses {
     if (isScaled ? known?.jobModifyIndex === job.jobModifyIndex : !known) return;
     const runs = new Map<string, PolicyRun>();
     if (isScaled) {
+      const pace = this.#paces.get(namespace) ?? new NamespacePace(this.#ports.timers);
+      this.#paces.set(namespace, pace);
+      const parts = { ports: this.#ports, sources: this.#sources, pace };
       for (const group of job.taskGroups ?? []) {
         const standing = readPolicy(job, group, this.#ports.settings);
         if (standing?.state !== "active") continue;
         const old = known?.runs.get(group.name);
         const isSame = old && JSON.stringify(old.plan) === JSON.stringify(standing.plan);
-        runs.set(group.name, isSame ? old : new PolicyRun(this.#ports, this.#sources, job, group.name, standing.plan));
+        runs.set(group.name, isSame ? old : new PolicyRun(parts, job, group.name, standing.plan));
       }
       this.#jobs.set(key, { jobModifyIndex: job.jobModifyIndex, runs });
     } else this.#jobs.delete(key);

@@ -2,6 +2,7 @@ import { type ScalingDecision, type ScalingPlan, Scaler } from "#core/autoscaler
 import { failureOf, messageWithHint, ok, type Result, type TimerHandle } from "#core/base";
 import { AUTOSCALER_MARK, type Job, type ScalingStatus, type TaskGroup } from "#core/model";
 import type { Submitter } from "#server/jobs";
+import type { NamespacePace } from "./pace.ts";
 import type { AutoscalerPorts } from "./ports.ts";
 import { eventsOf, holdOf, rivalIn, situationOf } from "./situation.ts";
 import { Observer, type Sources } from "./sources.ts";
@@ -18,6 +19,12 @@ const submitter: Submitter = {
   onVerdict: () => undefined,
 };
 
+interface RunParts {
+  readonly ports: AutoscalerPorts;
+  readonly sources: Sources;
+  readonly pace: NamespacePace;
+}
+
 interface Outcome {
   readonly state: ScalingDecision["state"] | "dry-run" | "refused";
   readonly reason: string;
@@ -30,15 +37,18 @@ export class PolicyRun {
   readonly plan: ScalingPlan;
   readonly #ports: AutoscalerPorts;
   readonly #sources: Sources;
+  readonly #pace: NamespacePace;
   readonly #name: { readonly namespace: string; readonly jobId: string; readonly group: string };
   readonly #observer = new Observer();
   #scaler: Scaler;
   #timer: TimerHandle | undefined;
   #problems = 0;
 
-  constructor(ports: AutoscalerPorts, sources: Sources, job: Job, group: string, plan: ScalingPlan) {
+  constructor({ ports, sources, pace }: RunParts, job: Job, group: string, plan: ScalingPlan) {
     this.#ports = ports;
     this.#sources = sources;
+    this.#pace = pace;
+    pace.policies++;
     this.#name = { namespace: job.namespace, jobId: job.id, group };
     this.plan = plan;
     this.#scaler = new Scaler(plan);
@@ -47,6 +57,7 @@ export class PolicyRun {
   }
 
   stop(): void {
+    if (this.#timer) this.#pace.policies--;
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#observer.isStopped = true;
@@ -60,7 +71,7 @@ export class PolicyRun {
           const fields = { ...this.#name, reason: failureOf(error).message };
           this.#ports.logger.log("error", "a scaling policy was not evaluated because of a bug", fields);
         })
-        .then(() => this.#timer && this.#schedule(this.plan.intervalMs));
+        .then(() => this.#timer && this.#schedule(this.#pace.intervalMs(this.plan.intervalMs)));
     });
   }
 
@@ -103,9 +114,8 @@ export class PolicyRun {
     const { store, logger, metrics } = this.#ports;
     const change = `from ${group.count} to ${count}`;
     if (this.plan.isDryRun) return { state: "dry-run", reason: `would scale ${change}: ${reason}` };
-    // The index makes the write fail if the job has changed since the decision, for example under another leader.
-    const written = await this.#write(count, reason, { [AUTOSCALER_MARK]: "scaling" }, job.jobModifyIndex);
-    if (written.ok) {
+    const written = await this.#write(job, count, reason, { [AUTOSCALER_MARK]: "scaling" });
+    if (written?.ok) {
       logger.log("info", `scaled a group ${change}`, { ...this.#name, reason });
       const direction = count > group.count ? "up" : "down";
       metrics.count("drover.autoscaler.changes", {
@@ -116,8 +126,7 @@ export class PolicyRun {
       });
       return { state: "scaling", reason };
     }
-    if (store.job(job.namespace, job.id)?.jobModifyIndex !== job.jobModifyIndex)
-      return { state: "waiting", reason: "the job changed during the evaluation" };
+    if (!written || !this.#isCurrent(job)) return { state: "waiting", reason: "the job changed during the evaluation" };
     const hold = holdOf(store, job);
     if (hold !== undefined) return { state: "waiting", reason: hold };
     const refusal = messageWithHint(written.failure).replaceAll(/\s+/g, " ");
@@ -137,13 +146,21 @@ export class PolicyRun {
       if (isSame || clock.nowMs() - newest.timeMs < pauseMs) return;
     }
     // If this write fails, the next evaluation repeats it.
-    if (this.#timer) await this.#write(null, reason, { [AUTOSCALER_MARK]: state, count }, 0);
+    await this.#write(job, null, reason, { [AUTOSCALER_MARK]: state, count });
   }
 
-  #write(count: number | null, text: string, meta: EventMeta, jobModifyIndex: number): Promise<Result<unknown>> {
+  #isCurrent({ namespace, id, jobModifyIndex }: Job): boolean {
+    return this.#ports.store.job(namespace, id)?.jobModifyIndex === jobModifyIndex;
+  }
+
+  /** Resolves with undefined if the run has ended, or the job has changed, while the write waited for its turn. */
+  #write(job: Job, count: number | null, text: string, meta: EventMeta): Promise<Result<unknown> | undefined> {
     const error = meta[AUTOSCALER_MARK] === "error" || meta[AUTOSCALER_MARK] === "refused";
     const message = text.slice(0, MESSAGE_LENGTH_MAX);
-    return this.#ports.scale({ ...this.#name, count, message, error, meta, jobModifyIndex, submitter });
+    // The index makes the write fail if the job has changed since the decision, for example under another leader.
+    const jobModifyIndex = count === null ? 0 : job.jobModifyIndex;
+    const request = { ...this.#name, count, message, error, meta, jobModifyIndex, submitter };
+    return this.#pace.inTurn(job, () => (this.#timer && this.#isCurrent(job) ? this.#ports.scale(request) : undefined));
   }
 }
 
