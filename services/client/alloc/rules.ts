@@ -11,14 +11,20 @@ export function rulesOf(group: TaskGroup): AllocRules {
   };
 }
 
-export function specsOf({ job, group }: GroupInJob, environment: AllocEnvironment): TaskSpec[] {
-  return (group.tasks ?? []).map((task) =>
+export function specsOf({ allocation, job, group }: GroupInJob, environment: AllocEnvironment): TaskSpec[] {
+  const specs = (group.tasks ?? []).map((task) =>
     taskSpec(job, group, task, {
       maxKillTimeoutNs: environment.maxKillTimeoutNs(),
       defaultKillSignal: environment.drivers.get(task.driver)?.defaultKillSignal ?? "SIGTERM",
       localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
     }),
   );
+  return allocation.desiredStatus === "run" ? specs : specs.map(withLimitedRestarts);
+}
+
+/** No stop ends a poststop task, so one that keeps failing in the mode `delay` would keep its allocation for ever. */
+function withLimitedRestarts(spec: TaskSpec): TaskSpec {
+  return spec.stage === "poststop" ? { ...spec, restart: { ...spec.restart, mode: "fail" } } : spec;
 }
 
 type HealthRules = Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "healthyDeadlineNs">;

@@ -133,6 +133,11 @@ export class TaskRunner implements TaskControl {
     return (stage === "main" || leader) && !restart.onSuccess;
   }
 
+  get isAllocationEnding(): boolean {
+    const { machine } = this.#host;
+    return machine.isStopping || [...machine.tasks].some(({ state }) => state.failed);
+  }
+
   get hasStarted(): boolean {
     return (this.#machine.state.startedAtMs ?? 0) > 0;
   }
@@ -292,12 +297,10 @@ export class TaskRunner implements TaskControl {
    */
   #waitsForNode(reason: string): boolean {
     if (reason !== NO_ROOM.message && !meansOutOfSpace(reason) && !meansOutOfFiles(reason)) return false;
-    const { machine } = this.#host;
-    const states = [...machine.tasks].map(({ state }) => state);
-    if (machine.isStopping || states.some(({ failed }) => failed)) return false;
+    if (this.isAllocationEnding) return false;
     const { job, group } = this.#host.inJob();
     const isNeverReplaced = group.reschedulePolicy?.attempts === 0 && !group.reschedulePolicy.unlimited;
-    const hasRun = states.some(({ startedAtMs }) => (startedAtMs ?? 0) > 0);
+    const hasRun = [...this.#host.machine.tasks].some(({ state }) => (state.startedAtMs ?? 0) > 0);
     return isSystemJob(job) || (hasRun && (isBatchJob(job) || isNeverReplaced));
   }
 

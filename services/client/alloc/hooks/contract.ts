@@ -51,6 +51,8 @@ export interface TaskContext extends AllocContext, TaskInJob {
 
 /** Lets a hook act on its task after the start. */
 export interface TaskControl {
+  /** Whether the allocation has been told to stop, or has failed. */
+  readonly isAllocationEnding: boolean;
   /** Waits until the task runs, and returns the id of the run. Returns undefined if the task will not run again. */
   running(): Promise<string | undefined>;
   /** Resolves when the restart is recorded or no longer needed, or when the agent stops. It waits for an absent driver. */

@@ -9,6 +9,7 @@ import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folder
 import { identities } from "./identities.ts";
 import { secrets } from "./secrets.ts";
 import { taskApi } from "./task-api.ts";
+import { limitedForPoststop } from "./poststop-limit.ts";
 import { templates } from "./templates.ts";
 import { vault } from "./vault.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
@@ -43,14 +44,14 @@ export const hookList: HookList = {
     mountVolumes,
     reserveDevices,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
-    consulToken,
-    identities,
+    limitedForPoststop(consulToken),
+    limitedForPoststop(identities),
     dispatchPayload,
-    vault,
+    limitedForPoststop(vault),
     // Artifacts and templates may refer to secrets.
-    secrets,
+    limitedForPoststop(secrets),
     artifacts,
-    templates,
+    limitedForPoststop(templates),
     awaitSidecars,
   ],
 };
