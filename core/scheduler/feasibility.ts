@@ -39,7 +39,7 @@ export class Feasibility {
     this.#search = search;
     this.networks = new NetworkNeeds(group.networks?.[0]);
     this.#doNetworksEscape = this.networks.hostNetworks.some(escapesClass);
-    this.#drivers = [...new Set((group.tasks ?? []).map((task) => (takesAnyEnvoy(task) ? ANY_ENVOY : task.driver)))];
+    this.#drivers = driversOf(group);
     this.devices = DeviceNeeds.of(group, search);
     this.#shared = constraints.filter((constraint) => !escapes(constraint));
     this.#escaping = constraints.filter(escapes);
@@ -98,6 +98,10 @@ export class Feasibility {
 /** Whether a constraint keeps allocations apart, instead of choosing nodes. */
 export function isDistinct(operand: string): boolean {
   return DISTINCT.has(operand);
+}
+
+export function driversOf({ tasks }: TaskGroup): string[] {
+  return [...new Set((tasks ?? []).map((task) => (takesAnyEnvoy(task) ? ANY_ENVOY : task.driver)))];
 }
 
 function lacksDriver(node: Node, name: string): boolean {

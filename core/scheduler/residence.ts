@@ -4,9 +4,9 @@ import { Candidacy } from "./candidates.ts";
 import type { UpdateKind } from "./changes.ts";
 import type { TextSearch } from "./constraint.ts";
 import { DistinctProperties, type NodeCounts } from "./distinct.ts";
-import { constraintsOf, distinctHosts, Feasibility, isDistinct } from "./feasibility.ts";
+import { constraintsOf, distinctHosts, driversOf, Feasibility, isDistinct } from "./feasibility.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
-import { VolumeNeeds } from "./volumes.ts";
+import { mayPass, VolumeNeeds } from "./volumes.ts";
 
 /**
  * Decides which allocations may stay on their nodes under a new version of the job. The new version may rule out some
@@ -35,11 +35,35 @@ export class Residence {
 
   /** Returns a function that says whether a node suits the group, regardless of what runs there. */
   suitability(group: TaskGroup): (slot: number) => boolean {
-    const suits = this.#suitable(group, { job: new Map(), group: new Map() });
+    const feasibility = new Feasibility(this.#job, group, this.#search);
     const volumes = new VolumeNeeds(this.#store, this.#job, group, 0);
     return (slot) => {
       const node = this.#store.nodes.at(slot);
-      return node !== undefined && suits(node, slot) && !volumes.faultOn(node);
+      return (
+        node !== undefined && this.isInReach(slot) && feasibility.refuse(node) === undefined && !volumes.faultOn(node)
+      );
+    };
+  }
+
+  /**
+   * Returns a function that says whether the node of a live allocation lacks only what that allocation already uses,
+   * such as a driver whose daemon restarts. The node has a fault then, and the new version does not rule it out.
+   */
+  recoverability(group: TaskGroup): (slot: number) => boolean {
+    const { allocations, nodes } = this.#store;
+    const feasibility = new Feasibility(this.#job, group, this.#search);
+    const volumes = new VolumeNeeds(this.#store, this.#job, group, 0);
+    return (slot) => {
+      const nodeSlot = allocations.columns.node.get(slot);
+      const node = nodes.at(nodeSlot);
+      if (!node || !allocations.isLiveAt(slot) || !this.isInReach(nodeSlot)) return false;
+      const old = allocations.versionAt(slot).group;
+      const { constraints, drivers } = feasibility.unmetBy(node);
+      if (constraints.length > 0 || feasibility.networks.refuse(node) !== undefined) return false;
+      if (drivers.some((driver) => !driversOf(old).includes(driver))) return false;
+      if (feasibility.devices?.suits(node) === false && !asksForDevices(old)) return false;
+      const fault = volumes.faultOn(node);
+      return fault === undefined || mayPass(fault);
     };
   }
 
@@ -59,7 +83,7 @@ export class Residence {
     if (isApart) for (const slot of sorted.none) if (allocations.isLiveAt(slot)) count(nodeOf(slot));
     if (sorted["in-place"].length === 0) return sorted;
     const properties = new DistinctProperties(this.#job, group, this.#store, counts);
-    const suits = this.#suitable(group, counts);
+    const suits = this.#mayStay(group, counts);
     const [staying, leaving]: [number[], number[]] = [[], []];
     yield* eachInSteps(sorted["in-place"], (slot) => {
       const node = this.#store.nodes.at(nodeOf(slot));
@@ -72,13 +96,22 @@ export class Residence {
     return { ...sorted, "in-place": staying, destructive: [...sorted.destructive, ...leaving] };
   }
 
-  #suitable(
+  /**
+   * An update in place changes neither drivers nor devices, so only the constraints count. A driver that is away for a
+   * moment must not cost the tasks that still run.
+   */
+  #mayStay(
     group: TaskGroup,
     counts: Readonly<Record<"job" | "group", NodeCounts>>,
   ): (node: Node, slot: number) => boolean {
     const feasibility = new Feasibility(this.#job, group, this.#search);
     const distinct = distinctHosts(this.#job, group);
     const occupied = distinct && counts[distinct];
-    return (node, slot) => this.isInReach(slot) && !occupied?.has(slot) && feasibility.refuse(node) === undefined;
+    return (node, slot) =>
+      this.isInReach(slot) && !occupied?.has(slot) && feasibility.unmetBy(node).constraints.length === 0;
   }
+}
+
+function asksForDevices({ tasks }: TaskGroup): boolean {
+  return (tasks ?? []).some(({ resources }) => (resources?.devices ?? []).length > 0);
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { type Job, UpdateStrategy } from "#core/model";
+import { type DriverInfo, type Job, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/models";
+import { RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
 
 function daemon(text: string, maxParallel = 1, name = "web"): Job {
   const update = empty(UpdateStrategy, { maxParallel });
@@ -43,4 +43,50 @@ test("without a stable version, a node that returns gets one that was healthy", 
   world.register(daemon("one"));
   failAndLose(world.pass(10));
   expect(versionsAfterReturn(world)).toEqual([0]);
+});
+
+function liveVersions({ store: { allocations } }: RolloutWorld): number[] {
+  const live = allocations.ofJob("default", "web").filter((slot) => allocations.isLiveAt(slot));
+  return live.map((slot) => allocations.jobAt(slot).version).sort((left, right) => left - right);
+}
+
+/** Runs a job on three nodes, and then takes the drivers from two of them. */
+function withoutDrivers(job: Job): RolloutWorld {
+  const world = new RolloutWorld(3);
+  world.register(job);
+  world.pass(60);
+  for (const number of [2, 3]) {
+    const node = { ...sampleNode(number), drivers: {}, computedClass: "faulty" };
+    world.apply({ name: "nodeRegister", payload: { node, evaluations: [] } });
+  }
+  return world;
+}
+
+test("a node whose driver is away keeps its allocation, and gets the new version when the driver is back", () => {
+  const world = withoutDrivers(daemon("one"));
+  world.register(daemon("two"));
+  expect(liveVersions(world.pass(60))).toEqual([0, 0, 1]);
+  for (const number of [2, 3]) world.addNode(number);
+  expect(liveVersions(world.pass(120))).toEqual([1, 1, 1]);
+});
+
+test("a new version that needs a driver which a node lacks stops the allocation there", () => {
+  const world = withoutDrivers(daemon("one"));
+  const [group] = daemon("two").taskGroups ?? [];
+  const tasks = [sampleTask(), sampleTask({ name: "other", driver: "exec" })];
+  const drivers = { ...sampleNode(1).drivers, exec: sampleNode(1).drivers?.["raw_exec"] as DriverInfo };
+  world.apply({ name: "nodeRegister", payload: { node: sampleNode(1, { drivers }), evaluations: [] } });
+  world.register({ ...daemon("two"), taskGroups: [sampleGroup({ ...group, tasks })] });
+  expect(liveVersions(world.pass(60))).toEqual([1]);
+});
+
+test.each(["system", "service"] as const)("an update in place keeps a %s allocation whose driver is away", (type) => {
+  const [group] = daemon("one").taskGroups ?? [];
+  const job = { ...daemon("one"), type, taskGroups: [sampleGroup({ ...group, count: type === "system" ? 1 : 3 })] };
+  const world = withoutDrivers({ ...job, constraints: [{ lTarget: "", operand: "distinct_hosts", rTarget: "" }] });
+  world.register({ ...(world.store.job("default", "web") as Job), priority: 60 });
+  expect([liveVersions(world.pass(60)), world.store.allocations.ofJob("default", "web").length]).toEqual([
+    [1, 1, 1],
+    3,
+  ]);
 });

@@ -22,6 +22,11 @@ export type VolumeFault = { readonly name: string } & (
   | { readonly reason: "csi"; readonly fault: CsiFault }
 );
 
+/** Whether a fault comes from the state of a volume or a plugin, and so may pass without a change of the job. */
+export function mayPass(fault: VolumeFault): boolean {
+  return fault.reason === "csi" ? ["unhealthy", "no-plugin"].includes(fault.fault.kind) : fault.reason === "state";
+}
+
 /**
  * Decides whether nodes have the volumes that one instance of a group asks for. It does not check whether another
  * writer occupies a volume; `UsageChanges` does that, as it does for other resources.
