@@ -1,4 +1,4 @@
-import { err, FailureError, failureOf, messageWithHint, orThrow } from "#core/base";
+import { err, FailureError, failureOf, messageWithHint, orThrow, shortId } from "#core/base";
 import {
   AllocListStub,
   CSIPluginListStub,
@@ -9,6 +9,7 @@ import {
   JobPlanResponse,
   JobSubmission,
   JobSummary,
+  NodeListStub,
 } from "#core/model";
 import {
   arrivalOf,
@@ -19,6 +20,7 @@ import {
   isAlive,
   isVolumeOf,
   type ItemKind,
+  mayRunUnseen,
   type MoveStep,
   stagesOf,
   waitsForChildren,
@@ -133,6 +135,10 @@ export class Mover {
     const jobModifyIndex = isRehearsed ? await registerJob(target, stopped) : request.jobModifyIndex;
     if (step.existing?.stop !== false && !isParent(original)) await this.#awaitRoom(request.job);
     await this.#refuseChanged(original);
+    const unseen = await this.#unseenOf(
+      await this.#move.source.list("job.allocations", AllocListStub, about(original)),
+    );
+    if (unseen !== undefined) orThrow(err("conflict", `it was not handed over, because ${unseen}`));
     await writeVariable(target, { namespace, path, items: { job: id } });
     const index = await this.#switchOver(step, original, { ...request, jobModifyIndex });
     await target.write("variable.delete", { params: { path }, query: { namespace } });
@@ -180,8 +186,10 @@ export class Mover {
   /** Describes what is left of a stopped job in the source, or returns undefined if the target may start it. */
   async #remainsOf(job: Job): Promise<string | undefined> {
     const { source } = this.#move;
-    if ((await source.list("job.allocations", AllocListStub, about(job))).some(isAlive))
-      return "its allocations are still running";
+    const allocations = await source.list("job.allocations", AllocListStub, about(job));
+    if (allocations.some(isAlive)) return "its allocations are still running";
+    const unseen = await this.#unseenOf(allocations);
+    if (unseen !== undefined) return unseen;
     const children = waitsForChildren(job)
       ? (await source.read("job.summary", JobSummary, about(job)))?.children
       : null;
@@ -193,6 +201,17 @@ export class Mover {
         (each) => isVolumeOf(request, each.id) && each.currentReaders + each.currentWriters > 0,
       );
       if (busy) return `the volume ${busy.id} is still claimed`;
+    }
+    return undefined;
+  }
+
+  /** Describes a lost allocation whose tasks may still run. Purging its node is how an operator says that they do not. */
+  async #unseenOf(allocations: readonly AllocListStub[]): Promise<string | undefined> {
+    for (const { id, nodeId, nodeName } of allocations.filter(mayRunUnseen)) {
+      const nodes = await this.#move.source.list("nodes.list", NodeListStub, { query: { prefix: nodeId } });
+      if (nodes.length === 0) continue;
+      const remedy = `start its agent, or end its tasks and purge it with PUT /v1/node/${nodeId}/purge`;
+      return `the lost allocation ${shortId(id)} may still run on node ${nodeName} of the source (${remedy})`;
     }
     return undefined;
   }

@@ -21,6 +21,12 @@ export function isAlive({ clientStatus }: AllocListStub): boolean {
   return clientStatus === "pending" || clientStatus === "running" || clientStatus === "unknown";
 }
 
+/** Whether the servers have given an allocation up, and its node has not reported that its tasks have ended. */
+export function mayRunUnseen({ clientStatus, taskStates }: AllocListStub): boolean {
+  const states = Object.values(taskStates ?? {});
+  return clientStatus === "lost" && (states.length === 0 || states.some(({ state }) => state !== "dead"));
+}
+
 /** Judges whether a job in the target can take over. `latest` must have been read after the allocations. */
 export function arrivalOf(job: Job, allocations: readonly AllocListStub[], latest: Deployment | undefined): Arrival {
   if (job.stop) return { state: "failed", reason: "it has been stopped" };
