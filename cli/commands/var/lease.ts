@@ -29,6 +29,11 @@ export class Lease {
     this.#confirm(askedAtMs);
   }
 
+  /** The answer that granted the lock may have taken longer than its TTL. */
+  get hasExpired(): boolean {
+    return performance.now() >= this.#confirmedAtMs + this.#ttlMs;
+  }
+
   release(): Promise<Result<unknown>> {
     clearInterval(this.#renewals);
     return putVariable(this.#context, this.#held, { "lock-release": true });

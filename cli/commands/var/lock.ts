@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "#core/base";
+import { err, failure, ok, type Result } from "#core/base";
 import { Variable } from "#core/model";
 import { parseDuration } from "#core/values";
 import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
@@ -103,6 +103,11 @@ async function becomesFree({ api }: Context, { namespace, path }: Variable): Pro
 
 async function runWhileHeld(context: Context, lease: Lease, words: readonly string[]): Promise<number> {
   const { flags, io } = context;
+  if (lease.hasExpired) {
+    await lease.release();
+    const message = "the command was not started, because the lock was granted too late and may have expired";
+    return fail(context, "Lock error: ", failure("timeout", message, { hint: "try again, or choose a longer -ttl" }));
+  }
   if (flags.bool("verbose")) io.err("The lock is acquired\n");
   const child = new Child(words);
   const lost = lease.lost.then((reason) =>
