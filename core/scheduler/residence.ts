@@ -1,4 +1,4 @@
-import type { Job, Node, TaskGroup } from "#core/model";
+import type { Constraint, Job, Node, TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import { Candidacy } from "./candidates.ts";
 import type { UpdateKind } from "./changes.ts";
@@ -6,7 +6,7 @@ import type { TextSearch } from "./constraint.ts";
 import { DistinctProperties, type NodeCounts } from "./distinct.ts";
 import { constraintsOf, distinctHosts, driversOf, Feasibility, isDistinct } from "./feasibility.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
-import { mayPass, VolumeNeeds } from "./volumes.ts";
+import { VolumeNeeds } from "./volumes.ts";
 
 /**
  * Decides which allocations may stay on their nodes under a new version of the job. The new version may rule out some
@@ -58,13 +58,24 @@ export class Residence {
       const node = nodes.at(nodeSlot);
       if (!node || !allocations.isLiveAt(slot) || !this.isInReach(nodeSlot)) return false;
       const old = allocations.versionAt(slot).group;
-      const { constraints, drivers } = feasibility.unmetBy(node);
-      if (constraints.length > 0 || feasibility.networks.refuse(node) !== undefined) return false;
+      const { drivers } = feasibility.unmetBy(node);
       if (drivers.some((driver) => !driversOf(old).includes(driver))) return false;
-      if (feasibility.devices?.suits(node) === false && !asksForDevices(old)) return false;
-      const fault = volumes.faultOn(node);
-      return fault === undefined || mayPass(fault);
+      if (this.#breaksConstraint(feasibility, node, slot) || feasibility.networks.refuse(node)) return false;
+      if (feasibility.devices?.suits(node) === false && deviceKey(old) !== deviceKey(group)) return false;
+      return volumes.mayRecoverOn(node, old);
     };
+  }
+
+  /** A driver that is away takes its attributes with it, so constraints on them count only if they are new. */
+  #breaksConstraint(feasibility: Feasibility, node: Node, slot: number): boolean {
+    const { constraints, drivers } = feasibility.unmetBy(node);
+    const { job, group } = this.#store.allocations.versionAt(slot);
+    const isExcused = ({ lTarget, operand, rTarget }: Constraint): boolean =>
+      drivers.some((driver) => lTarget.startsWith(`\${attr.driver.${driver}`)) &&
+      constraintsOf(job, group).some(
+        (old) => old.lTarget === lTarget && old.operand === operand && old.rTarget === rTarget,
+      );
+    return !constraints.every(isExcused);
   }
 
   /** Reclassifies in-place updates as destructive if the allocation cannot stay on its node. */
@@ -83,11 +94,11 @@ export class Residence {
     if (isApart) for (const slot of sorted.none) if (allocations.isLiveAt(slot)) count(nodeOf(slot));
     if (sorted["in-place"].length === 0) return sorted;
     const properties = new DistinctProperties(this.#job, group, this.#store, counts);
-    const suits = this.#mayStay(group, counts);
+    const mayStay = this.#mayStay(group, counts);
     const [staying, leaving]: [number[], number[]] = [[], []];
     yield* eachInSteps(sorted["in-place"], (slot) => {
       const node = this.#store.nodes.at(nodeOf(slot));
-      if (node && suits(node, nodeOf(slot)) && properties.refuse(node) === undefined) {
+      if (node && mayStay(node, slot) && properties.refuse(node) === undefined) {
         count(nodeOf(slot));
         properties.add(node);
         staying.push(slot);
@@ -107,11 +118,13 @@ export class Residence {
     const feasibility = new Feasibility(this.#job, group, this.#search);
     const distinct = distinctHosts(this.#job, group);
     const occupied = distinct && counts[distinct];
-    return (node, slot) =>
-      this.isInReach(slot) && !occupied?.has(slot) && feasibility.unmetBy(node).constraints.length === 0;
+    return (node, slot) => {
+      const nodeSlot = this.#store.allocations.columns.node.get(slot);
+      return this.isInReach(nodeSlot) && !occupied?.has(nodeSlot) && !this.#breaksConstraint(feasibility, node, slot);
+    };
   }
 }
 
-function asksForDevices({ tasks }: TaskGroup): boolean {
-  return (tasks ?? []).some(({ resources }) => (resources?.devices ?? []).length > 0);
+function deviceKey({ tasks }: TaskGroup): string {
+  return JSON.stringify((tasks ?? []).flatMap(({ resources }) => resources?.devices ?? []));
 }

@@ -1,7 +1,24 @@
 import { expect, test } from "vitest";
-import { type DriverInfo, type Job, UpdateStrategy } from "#core/model";
+import {
+  type DriverInfo,
+  HostVolume,
+  type Job,
+  type Node,
+  RequestedDevice,
+  type TaskGroup,
+  UpdateStrategy,
+  VolumeRequest,
+} from "#core/model";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/models";
+import {
+  nodeWithDevices,
+  RolloutWorld,
+  sampleGpus,
+  sampleGroup,
+  sampleJob,
+  sampleNode,
+  sampleTask,
+} from "#test/models";
 
 function daemon(text: string, maxParallel = 1, name = "web"): Job {
   const update = empty(UpdateStrategy, { maxParallel });
@@ -50,15 +67,16 @@ function liveVersions({ store: { allocations } }: RolloutWorld): number[] {
   return live.map((slot) => allocations.jobAt(slot).version).sort((left, right) => left - right);
 }
 
+function putNode(world: RolloutWorld, node: Node): void {
+  world.apply({ name: "nodeRegister", payload: { node, evaluations: [] } });
+}
+
 /** Runs a job on three nodes, and then takes the drivers from two of them. */
 function withoutDrivers(job: Job): RolloutWorld {
   const world = new RolloutWorld(3);
   world.register(job);
   world.pass(60);
-  for (const number of [2, 3]) {
-    const node = { ...sampleNode(number), drivers: {}, computedClass: "faulty" };
-    world.apply({ name: "nodeRegister", payload: { node, evaluations: [] } });
-  }
+  for (const number of [2, 3]) putNode(world, { ...sampleNode(number), drivers: {}, computedClass: "faulty" });
   return world;
 }
 
@@ -75,7 +93,7 @@ test("a new version that needs a driver which a node lacks stops the allocation 
   const [group] = daemon("two").taskGroups ?? [];
   const tasks = [sampleTask(), sampleTask({ name: "other", driver: "exec" })];
   const drivers = { ...sampleNode(1).drivers, exec: sampleNode(1).drivers?.["raw_exec"] as DriverInfo };
-  world.apply({ name: "nodeRegister", payload: { node: sampleNode(1, { drivers }), evaluations: [] } });
+  putNode(world, sampleNode(1, { drivers }));
   world.register({ ...daemon("two"), taskGroups: [sampleGroup({ ...group, tasks })] });
   expect(liveVersions(world.pass(60))).toEqual([1]);
 });
@@ -89,4 +107,57 @@ test.each(["system", "service"] as const)("an update in place keeps a %s allocat
     [1, 1, 1],
     3,
   ]);
+});
+
+test("a constraint on an attribute of a driver that is away does not stop an allocation", () => {
+  const world = new RolloutWorld(0);
+  const constraints = [{ lTarget: "${attr.driver.raw_exec.version}", operand: "is_set", rTarget: "" }];
+  const attributes = { ...sampleNode(1).attributes, "driver.raw_exec.version": "1" };
+  for (const number of [1, 2]) putNode(world, sampleNode(number, { attributes }));
+  world.register({ ...daemon("one"), constraints });
+  putNode(world.pass(60), { ...sampleNode(2), drivers: {}, computedClass: "faulty" });
+  world.register({ ...daemon("two"), constraints });
+  expect(liveVersions(world.pass(60))).toEqual([0, 1]);
+});
+
+test("a new version that no node can take at the moment is reported as blocked", () => {
+  const world = withoutDrivers(daemon("one"));
+  putNode(world, { ...sampleNode(1), drivers: {}, computedClass: "faulty" });
+  world.register(daemon("two"));
+  expect([liveVersions(world.pass(60)), world.isBlocked]).toEqual([[0, 0, 0], true]);
+});
+
+function withGroup(job: Job, changes: Partial<TaskGroup>): Job {
+  return { ...job, taskGroups: [sampleGroup({ ...job.taskGroups?.[0], ...changes })] };
+}
+
+test("a new version that asks for another device stops the allocations on nodes without it", () => {
+  const world = new RolloutWorld(0);
+  for (const [at, model] of ["a100", "t4"].entries())
+    putNode(world, { ...nodeWithDevices(at + 1, sampleGpus(model, model)), computedClass: model });
+  for (const name of ["gpu", "acme/gpu/a100"]) {
+    const resources = { ...sampleTask().resources!, devices: [empty(RequestedDevice, { name, count: 1 })] };
+    world.register(withGroup(daemon(""), { tasks: [sampleTask({ resources })] }));
+    world.pass(60);
+  }
+  expect(liveVersions(world)).toEqual([1]);
+});
+
+test.each([
+  ["keeps", true, [0, 1]],
+  ["stops", false, [1]],
+])("an unavailable volume %s an allocation if its use by that allocation is %s", (_, wasUsed, versions) => {
+  const world = new RolloutWorld(2);
+  const putVolume = (number: number, state: HostVolume["state"]): void => {
+    const requestedCapabilities = [{ accessMode: "single-node-writer", attachmentMode: "file-system" }];
+    const place = { id: `volume-${number}`, namespace: "default", name: "data", nodeId: sampleNode(number).id };
+    world.store.volumes.put(empty(HostVolume, { ...place, state, requestedCapabilities }));
+  };
+  const volumes = { data: empty(VolumeRequest, { name: "data", type: "host", source: "data" }) };
+  for (const number of [1, 2]) putVolume(number, "ready");
+  world.register(withGroup(daemon("one"), { volumes: wasUsed ? volumes : null }));
+  world.pass(60);
+  putVolume(2, "unavailable");
+  world.register(withGroup(daemon("two"), { volumes }));
+  expect(liveVersions(world.pass(60))).toEqual(versions);
 });

@@ -58,10 +58,9 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const unsuited = new Set(yield* filterInSteps(changed, (slot) => !suits(nodeOf(slot))));
   const mayRecover = moment.residence.recoverability(group);
   const misplaced = new Set(yield* filterInSteps([...unsuited], (slot) => !mayRecover(slot)));
-  const isStranded = here.length > 0 && misplaced.size === here.length && vacant.length + interrupted.length === 0;
+  const isStranded = here.length > 0 && unsuited.size === here.length && vacant.length + interrupted.length === 0;
   // A node that is ineligible or has a fault gets no new allocation, so it keeps the old one until that is over.
-  const isReady = (slot: number): boolean => !unsuited.has(slot) && candidates.has(nodeOf(slot));
-  const outdated = changed.filter((slot) => (misplaced.has(slot) ? isStranded : isReady(slot)));
+  const outdated = changed.filter((slot) => (unsuited.has(slot) ? isStranded : candidates.has(nodeOf(slot))));
   const due = [...interrupted, ...inReplacementOrder(input, outdated)];
   yield;
   const pace = systemPaceOf(input, { current, away, inPlace, due });

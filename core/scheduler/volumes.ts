@@ -23,7 +23,7 @@ export type VolumeFault = { readonly name: string } & (
 );
 
 /** Whether a fault comes from the state of a volume or a plugin, and so may pass without a change of the job. */
-export function mayPass(fault: VolumeFault): boolean {
+function mayPass(fault: VolumeFault): boolean {
   return fault.reason === "csi" ? ["unhealthy", "no-plugin"].includes(fault.fault.kind) : fault.reason === "state";
 }
 
@@ -54,6 +54,15 @@ export class VolumeNeeds {
   /** The id of the node to which a claim ties the instance, if any. */
   get claimedNodeId(): string | undefined {
     return this.#requests.map((request) => this.#claimFor(request)).find((claim) => claim !== undefined)?.nodeId;
+  }
+
+  /** Whether the node's faults, if it has any, are passing ones of volumes that an earlier version of the group uses too. */
+  mayRecoverOn(node: Node, { volumes: used }: TaskGroup): boolean {
+    return this.#requests.every((request) => {
+      const fault = request.type === "csi" ? this.#csiFault(node, request) : this.#offerFault(node, request);
+      const isSame = ({ type, source }: VolumeRequest): boolean => type === request.type && source === request.source;
+      return !fault || (mayPass(fault) && Object.values(used ?? {}).some(isSame));
+    });
   }
 
   faultOn(node: Node): VolumeFault | undefined {
