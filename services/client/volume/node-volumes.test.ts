@@ -63,12 +63,16 @@ test("a volume that has moved with the data directory is found in its new place"
   expect(existsSync(join(folder, "volumes"))).toBe(false);
 });
 
-test("a volume that was only copied stays where it is, with a warning", async () => {
+test("a volume that was only copied stays where it is, even while its disk is away", async () => {
   const { volumes, folder, logger, open } = await opened();
   const { hostPath } = orThrow(await volumes.apply(wanted("mkdir")));
   cpSync(join(folder, "volumes"), join(folder, "copy"), { recursive: true });
   expect(await (await open(join(folder, "copy"))).find("", "data")).toMatchObject({ value: { path: hostPath } });
   expect(JSON.stringify(logger.lines)).toContain(`still uses ${hostPath}`);
+  renameSync(join(folder, "volumes"), join(folder, "unmounted"));
+  expect(await (await open(join(folder, "copy"))).find("", "data")).toMatchObject({
+    failure: { hint: expect.stringContaining("is an earlier copy") },
+  });
 });
 
 test("a change of a volume does not replace its missing folder with an empty one", async () => {

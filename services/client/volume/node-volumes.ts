@@ -1,4 +1,5 @@
 import { existsSync, realpathSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
 import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
@@ -11,6 +12,8 @@ import { VolumeRecords } from "./records.ts";
 
 /** The time between two searches for new plugins, and between two attempts to restore a volume. */
 const REVIEW_INTERVAL_MS = 30_000;
+/** A file with this suffix beside a folder says that the volume was used elsewhere after it had been copied there. */
+const OUTDATED = ".outdated";
 
 type NodeVolumesOptions = PluginsOptions & NodeCsiOptions;
 
@@ -129,10 +132,14 @@ export class NodeVolumes {
     // A failure is logged by the first review, which tries again.
     if (!(await this.#restore(namespace, name)).ok) return;
     const copy = otherFolderOf(volume, config.volumesDirectory);
-    if (copy !== undefined && this.#records.named(name)?.hostPath === hostPath)
-      logger.log("warn", `host volume ${name} still uses ${hostPath}, and not the copy in ${copy}`, {
-        hint: `to move volume ${shortId(id)}, stop its tasks and the agent, and replace the copy with the old folder`,
-      });
+    if (copy === undefined || this.#records.named(name)?.hostPath !== hostPath) return;
+    // Without this mark, the copy would be taken for the volume whenever the disk with the real folder is not mounted.
+    await writeFile(copy + OUTDATED, `Volume ${id} was last seen in ${hostPath}.\n`, { flush: true }).catch(
+      () => undefined,
+    );
+    logger.log("warn", `host volume ${name} still uses ${hostPath}, and not the copy in ${copy}`, {
+      hint: `to move it, stop its tasks and the agent, replace the copy with the old folder, and remove ${copy + OUTDATED}`,
+    });
   }
 
   /** Finds the folder of a volume that exists already, also if it has moved together with the data directory. */
@@ -141,8 +148,12 @@ export class NodeVolumes {
     const { id, name, pluginId, hostPath } = volume;
     if (existsSync(hostPath)) return ok(volume);
     const moved = otherFolderOf(volume, config.volumesDirectory);
+    if (moved !== undefined && existsSync(moved + OUTDATED))
+      return err("invalid", `the folder ${hostPath} of host volume ${JSON.stringify(name)} is missing on the node`, {
+        hint: `mount its disk; ${moved} is an earlier copy, which is used only if you remove ${moved + OUTDATED}`,
+      });
     if (moved !== undefined) {
-      logger.log("info", `host volume ${name} has moved from ${hostPath} to ${moved}`);
+      logger.log("warn", `host volume ${name} has moved from ${hostPath} to ${moved}`);
       return ok({ ...volume, hostPath: moved });
     }
     const place = pluginId === BUILT_IN ? join(config.volumesDirectory, id) : "that path";
