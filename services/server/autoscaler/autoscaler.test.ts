@@ -40,6 +40,7 @@ class Region {
   usedMhz = 50;
   silentAllocation = "";
   writes = 0;
+  evaluations = 0;
   #autoscaler: Autoscaler | undefined;
   readonly #jobs: Jobs;
 
@@ -96,7 +97,7 @@ class Region {
       timers: this.clock,
       random: new Prng(1),
       logger,
-      metrics: { count: () => undefined },
+      metrics: { count: () => void this.evaluations++ },
     });
   }
 
@@ -231,4 +232,19 @@ test("a job with thousands of policies causes few writes and evaluations", async
   await region.after(3);
   expect(region.writes).toBeGreaterThan(1);
   expect(region.writes).toBeLessThan(5);
+  expect(region.evaluations).toBeLessThan(4500);
+});
+
+test("the events of a large job do not make its namespace pause", async () => {
+  const job = jobWith(
+    { strategy: { "fixed-value": { value: 1 } } },
+    { target: { "nomad-target": { "dry-run": "true" } } },
+  );
+  const [group] = job.taskGroups as [TaskGroup];
+  const region = new Region({
+    ...job,
+    taskGroups: Array.from({ length: 200 }, (_, at) => ({ ...group, name: `g${at}`, count: 0 })),
+  });
+  await region.after(11);
+  expect(region.writes).toBe(200);
 });

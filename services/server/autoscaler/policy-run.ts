@@ -48,7 +48,7 @@ export class PolicyRun {
     this.#ports = ports;
     this.#sources = sources;
     this.#pace = pace;
-    pace.policies++;
+    pace.addPolicy();
     this.#name = { namespace: job.namespace, jobId: job.id, group };
     this.plan = plan;
     this.#scaler = new Scaler(plan);
@@ -57,7 +57,7 @@ export class PolicyRun {
   }
 
   stop(): void {
-    if (this.#timer) this.#pace.policies--;
+    if (this.#timer) this.#pace.removePolicy();
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#observer.isStopped = true;
@@ -160,7 +160,8 @@ export class PolicyRun {
     // The index makes the write fail if the job has changed since the decision, for example under another leader.
     const jobModifyIndex = count === null ? 0 : job.jobModifyIndex;
     const request = { ...this.#name, count, message, error, meta, jobModifyIndex, submitter };
-    return this.#pace.inTurn(job, () => (this.#timer && this.#isCurrent(job) ? this.#ports.scale(request) : undefined));
+    const write = () => (this.#timer && this.#isCurrent(job) ? this.#ports.scale(request) : undefined);
+    return this.#pace.inTurn(job, count !== null, write);
   }
 }
 
