@@ -58,7 +58,7 @@ export interface AllocEnvironment {
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
-  /** Serves a connection to the API socket of a task. Limits apply to all tasks with the same `job` together. */
+  /** Serves a connection to the API socket of a task. Limits apply to all tasks with the same `owner` together. */
   readonly serveTask: (socket: Duplex, owner: { readonly namespace: string; readonly jobId: string }) => void;
   readonly serveProxy?: ServeProxy | undefined;
   readonly allocDirectory: string;

@@ -1,6 +1,8 @@
-import { drainLimitNsOf, type TaskGroup, type UpdateStrategy } from "#core/model";
+import { type Allocation, drainLimitNsOf, type TaskGroup, type UpdateStrategy } from "#core/model";
 import { type AllocRules, taskSpec, type TaskSpec } from "#core/runner";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
+
+const LAST_INTERVAL_NS = 24 * 3600e9;
 
 export function rulesOf(group: TaskGroup): AllocRules {
   return {
@@ -19,12 +21,19 @@ export function specsOf({ allocation, job, group }: GroupInJob, environment: All
       localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
     }),
   );
-  return allocation.desiredStatus === "run" ? specs : specs.map(withLimitedRestarts);
+  return isWanted(allocation) ? specs : specs.map(withLimitedRestarts);
 }
 
-/** No stop ends a poststop task, so one that keeps failing in the mode `delay` would keep its allocation for ever. */
+/** Whether the servers want an allocation to run. */
+export function isWanted({ desiredStatus, clientStatus }: Allocation): boolean {
+  return desiredStatus === "run" && clientStatus !== "lost";
+}
+
+/** No stop ends a poststop task, so one that got new attempts in every interval could keep its allocation for ever. */
 function withLimitedRestarts(spec: TaskSpec): TaskSpec {
-  return spec.stage === "poststop" ? { ...spec, restart: { ...spec.restart, mode: "fail" } } : spec;
+  if (spec.stage !== "poststop") return spec;
+  const intervalNs = Math.max(spec.restart.intervalNs, LAST_INTERVAL_NS);
+  return { ...spec, restart: { ...spec.restart, mode: "fail", intervalNs } };
 }
 
 type HealthRules = Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "healthyDeadlineNs">;

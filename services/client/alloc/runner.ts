@@ -22,7 +22,7 @@ import type { HookRunner } from "./hooks/hook-runner.ts";
 import { SharedRun } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
 import { groupOf, groupOnNode } from "./launch.ts";
-import { healthRulesOf, rulesOf, specsOf } from "./rules.ts";
+import { healthRulesOf, isWanted, rulesOf, specsOf } from "./rules.ts";
 import { RunDuration } from "./run-duration.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
@@ -143,7 +143,7 @@ export class AllocRunner {
 
   /** Whether the servers want this allocation to run. */
   get isWanted(): boolean {
-    return this.#allocation.desiredStatus === "run" && this.#allocation.clientStatus !== "lost";
+    return isWanted(this.#allocation);
   }
 
   /** Whether a task that an earlier agent started has not been recovered yet, so it may have exited unnoticed. */

@@ -46,6 +46,11 @@ test.each<[string, Partial<Task>, string]>([
     { restartPolicy: empty(RestartPolicy, { attempts: 1, mode: "delay", intervalNs: 120e9, delayNs: 10e9 }) },
     "Exceeded allowed attempts 1",
   ],
+  [
+    "fails once in every interval",
+    { restartPolicy: empty(RestartPolicy, { attempts: 1, mode: "fail", intervalNs: 5e9, delayNs: 10e9 }) },
+    "Exceeded allowed attempts 1",
+  ],
 ])("a poststop task that %s is given up only after its allocation is stopped", async (_, poststop, reason) => {
   const { runner, time } = begin(poststop);
   await time.pass(1000);
