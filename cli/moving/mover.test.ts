@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ok } from "#core/base";
-import { AllocListStub, TaskState } from "#core/model";
+import { AllocListStub, PeriodicConfig, TaskState } from "#core/model";
 import type { MoveStep } from "#core/moving";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
@@ -9,10 +9,14 @@ import { Mover } from "./mover.ts";
 import type { Remote } from "./remote.ts";
 
 /** Hands over a job whose only allocation in the source is lost. Returns the output and the writes to the source. */
-async function handOver(state: "running" | "dead", nodes: readonly object[]): Promise<[string, string[]]> {
-  const job = sampleJob();
+async function handOver(
+  state: "running" | "dead",
+  nodes: readonly object[],
+  jobId = "web",
+): Promise<[string, string[]]> {
+  const job = sampleJob({ periodic: jobId === "web" ? null : empty(PeriodicConfig, { prohibitOverlap: true }) });
   const taskStates = { main: empty(TaskState, { state }) };
-  const lost = empty(AllocListStub, { id: "a", nodeId: "n", nodeName: "one", clientStatus: "lost", taskStates });
+  const lost = empty(AllocListStub, { id: "a", jobId, nodeId: "n", nodeName: "one", clientStatus: "lost", taskStates });
   const [output, writes]: [string[], string[]] = [[], []];
   const source = {
     list: async (endpoint: string) => (endpoint === "nodes.list" ? nodes : [lost]),
@@ -34,8 +38,8 @@ async function handOver(state: "running" | "dead", nodes: readonly object[]): Pr
   return [output.join(""), writes];
 }
 
-test("a job is not handed over while a lost allocation may still run in the source", async () => {
-  expect(await handOver("running", [{}])).toEqual([expect.stringContaining("may still run on node one"), []]);
+test.each(["web", "web/periodic-1"])("a job is not handed over while a lost allocation of %s may run", async (id) => {
+  expect(await handOver("running", [{}], id)).toEqual([expect.stringContaining("may still run on node one"), []]);
 });
 
 test("a lost allocation does not hold up a handover if its tasks have ended, or its node has been purged", async () => {

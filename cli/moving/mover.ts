@@ -135,9 +135,7 @@ export class Mover {
     const jobModifyIndex = isRehearsed ? await registerJob(target, stopped) : request.jobModifyIndex;
     if (step.existing?.stop !== false && !isParent(original)) await this.#awaitRoom(request.job);
     await this.#refuseChanged(original);
-    const unseen = await this.#unseenOf(
-      await this.#move.source.list("job.allocations", AllocListStub, about(original)),
-    );
+    const unseen = await this.#unseenOf(original);
     if (unseen !== undefined) orThrow(err("conflict", `it was not handed over, because ${unseen}`));
     await writeVariable(target, { namespace, path, items: { job: id } });
     const index = await this.#switchOver(step, original, { ...request, jobModifyIndex });
@@ -186,9 +184,9 @@ export class Mover {
   /** Describes what is left of a stopped job in the source, or returns undefined if the target may start it. */
   async #remainsOf(job: Job): Promise<string | undefined> {
     const { source } = this.#move;
-    const allocations = await source.list("job.allocations", AllocListStub, about(job));
-    if (allocations.some(isAlive)) return "its allocations are still running";
-    const unseen = await this.#unseenOf(allocations);
+    if ((await source.list("job.allocations", AllocListStub, about(job))).some(isAlive))
+      return "its allocations are still running";
+    const unseen = await this.#unseenOf(job);
     if (unseen !== undefined) return unseen;
     const children = waitsForChildren(job)
       ? (await source.read("job.summary", JobSummary, about(job)))?.children
@@ -206,11 +204,20 @@ export class Mover {
   }
 
   /** Describes a lost allocation whose tasks may still run. Purging its node is how an operator says that they do not. */
-  async #unseenOf(allocations: readonly AllocListStub[]): Promise<string | undefined> {
-    for (const { id, nodeId, nodeName } of allocations.filter(mayRunUnseen)) {
-      const nodes = await this.#move.source.list("nodes.list", NodeListStub, { query: { prefix: nodeId } });
-      if (nodes.length === 0) continue;
-      const remedy = `start its agent, or end its tasks and purge it with PUT /v1/node/${nodeId}/purge`;
+  async #unseenOf(job: Job): Promise<string | undefined> {
+    const { source } = this.#move;
+    const query = { namespace: job.namespace, filter: 'ClientStatus == "lost"' };
+    const isOwn = ({ jobId }: AllocListStub): boolean =>
+      jobId === job.id || (isParent(job) && waitsForChildren(job) && jobId.startsWith(`${job.id}/`));
+    const lost = (await source.list("allocations.list", AllocListStub, { query })).filter(isOwn);
+    for (const { id, nodeId, nodeName, taskStates } of lost.filter(mayRunUnseen)) {
+      const [node] = await source.list("nodes.list", NodeListStub, { query: { prefix: nodeId } });
+      // A node that is back and has never reported a task has not received the allocation.
+      if (!node || (node.status === "ready" && Object.keys(taskStates ?? {}).length === 0)) continue;
+      const remedy =
+        node.status === "ready"
+          ? "wait until its tasks have ended, or run `system gc` if the node no longer has them"
+          : `start its agent, or end its tasks and purge it with PUT /v1/node/${nodeId}/purge`;
       return `the lost allocation ${shortId(id)} may still run on node ${nodeName} of the source (${remedy})`;
     }
     return undefined;
