@@ -23,9 +23,11 @@ type Format = typeof JSON_FORMAT;
 
 class LongBody implements Iterable<string> {
   #parts: readonly string[] | undefined;
+  readonly #count: number;
 
   constructor(parts: readonly string[]) {
     this.#parts = parts;
+    this.#count = parts.length;
   }
 
   drop(): void {
@@ -33,8 +35,10 @@ class LongBody implements Iterable<string> {
   }
 
   *[Symbol.iterator](): Generator<string> {
-    for (let at = 0; at < (this.#parts?.length ?? 0); at++) yield this.#parts?.[at] as string;
-    if (!this.#parts) throw new Error("a reader of the metrics was cut off, because it is slower than their updates");
+    for (let at = 0; at < this.#count; at++) {
+      if (!this.#parts) throw new Error("a reader of the metrics was cut off, because it is slower than their updates");
+      yield this.#parts[at] as string;
+    }
   }
 }
 
