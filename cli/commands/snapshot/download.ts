@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { failureOfResponse } from "#core/api";
@@ -41,7 +41,7 @@ export async function downloadSnapshot(
 
 /** Creates or replaces a private file, but only if `fill` succeeds. Errors of the disk are thrown. */
 export async function saveWhole<T>(path: string, fill: (file: FileHandle) => Promise<Result<T>>): Promise<Result<T>> {
-  if (!existsSync(dirname(path)))
+  if (!statSync(dirname(path), { throwIfNoEntry: false }))
     return err("invalid", `the folder ${dirname(path)} does not exist`, { hint: "create it, or choose another path" });
   const temporary = `${path}.${randomUUID()}.tmp`;
   try {
