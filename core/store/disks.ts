@@ -27,7 +27,9 @@ interface DiskSource {
  * predecessor never started, it may not have received the data, so its own predecessor is listed too.
  */
 export function diskSources(store: Store, replacement: number): DiskSource[] {
-  if (!migrates(store, replacement) || store.allocations.clientAt(replacement) !== "pending") return [];
+  // A node that has been away asks again before the servers have heard what its allocations do.
+  const isWaiting = ["pending", "unknown"].includes(store.allocations.clientAt(replacement));
+  if (!migrates(store, replacement) || !isWaiting) return [];
   const sources: DiskSource[] = [];
   let source = find(store, readAllocation(store, replacement).alloc.previousAllocation);
   while (source && sources.length <= UNSTARTED_MAX) {

@@ -50,6 +50,13 @@ test("only the node of the replacement gets the data, and only after the old tas
   expect(await ask(2)).toBe(`asked ${sampleNode(1).id} for ${oldId}`);
 });
 
+test("a replacement whose node has been disconnected still gets the data", async () => {
+  const { book, old, next, oldId, ask } = moving(true);
+  book.report("complete", [old]);
+  book.report("unknown", [next]);
+  expect([book.store.allocations.clientAt(next), await ask(2)]).toEqual(["unknown", expect.stringContaining(oldId)]);
+});
+
 test("the data of a group that does not migrate stays on its node", async () => {
   const { book, old, ask } = moving(false);
   book.report("complete", [old]);
