@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type ClientStatus, PeriodicConfig, TaskState } from "#core/model";
+import { type ClientStatus, type Job, PeriodicConfig, TaskState } from "#core/model";
 import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
 import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/models";
@@ -49,4 +49,13 @@ test("a launch waits neither for a node that is down, nor without prohibit_overl
   const payload = { nodeId, status: "down", event: null, evaluations: [], evaluatedIndex: 0 } as const;
   strict.book.apply({ name: "nodeStatusUpdate", payload });
   expect([strict.dueCount(), lax.dueCount()]).toEqual([1, 1]);
+});
+
+test("a launch also waits for the tasks of one that a forced launch has overtaken", () => {
+  const region = launched(true);
+  region.report("running", "running");
+  region.stop();
+  const { store } = region.book;
+  store.putJob({ ...(store.job("default", CHILD) as Job), id: "web/periodic-1700000070" });
+  expect(region.dueCount()).toBe(0);
 });
