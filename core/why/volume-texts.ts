@@ -37,11 +37,15 @@ export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFa
         remedy: "change `access_mode` in the job's `volume` block, or add a `capability` to the volume",
       };
     }
+    case "claimed-by-sibling":
+      return {
+        message: `instance ${fault.claim.nameIndex} has claimed sticky ${title} on this node`,
+        remedy: "each instance needs a volume of its own, so create the volume on another node too",
+      };
     default: {
       const { id, nameIndex, nodeId } = fault.claim;
-      const where = fault.reason === "claimed-elsewhere" ? `node ${shortId(nodeId)}` : "this node";
       return {
-        message: `instance ${nameIndex} has claimed sticky ${title} on ${where}`,
+        message: `instance ${nameIndex} has claimed sticky ${title} on node ${shortId(nodeId)}`,
         remedy: `\`drover volume claim delete ${shortId(id)}\` lets that instance start elsewhere, without its data`,
       };
     }

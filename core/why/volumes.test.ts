@@ -168,6 +168,15 @@ describe("sticky volumes", () => {
     expect(book.slots()).toHaveLength(12);
   });
 
+  test("a second instance is told to get a volume, and not to delete the claim of the first", () => {
+    const book = regionBook();
+    addVolume(book, 1);
+    run(book, sticky(1));
+    run(book, sticky(2));
+    const explained = why(book, "web");
+    expect([explained.includes("a volume of its own"), explained.includes("claim delete")]).toEqual([true, false]);
+  });
+
   test("an instance waits for its node until its volume is deleted", () => {
     const book = regionBook();
     const volume = addVolume(book, 1);

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { HostVolumeClaim } from "#core/model";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 
 export const command: Command = {
   path: ["volume", "claim", "delete"],
@@ -22,6 +22,10 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("claim.delete", { params: { id }, query: { namespace } });
   if (!answer.ok) return fail(context, "Error deleting claim: ", answer.failure);
   io.out(`Task group host volume claim ${id} successfully deleted\n`);
+  hint(
+    context,
+    `instance ${claim.value.nameIndex} may now get another volume, and another instance the one with its data`,
+  );
   return 0;
 }
 
