@@ -31,9 +31,16 @@ export interface Backup extends BackupExtras {
 export async function checkBackupTarget(path: string): Promise<Result<void>> {
   const existing = statSync(path, { throwIfNoEntry: false });
   if (!existing) return ok(undefined);
-  if (existing.isFile() && AGE_HEADER.startsWith(await text(createReadStream(path, { end: AGE_HEADER.length - 1 }))))
-    return ok(undefined);
+  if (existing.isFile() && AGE_HEADER.startsWith(await headerOf(path))) return ok(undefined);
   return err("conflict", `${path} already exists and is not a backup`, { hint: "choose another name for the backup" });
+}
+
+export async function isBackup(path: string): Promise<boolean> {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() === true && (await headerOf(path)) === AGE_HEADER;
+}
+
+function headerOf(path: string): Promise<string> {
+  return text(createReadStream(path, { end: AGE_HEADER.length - 1 }));
 }
 
 /** Returns the pieces of the encrypted file. */

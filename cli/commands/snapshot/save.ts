@@ -1,5 +1,6 @@
 import { appendFileSync } from "node:fs";
-import { failureOf } from "#core/base";
+import { failure, failureOf } from "#core/base";
+import { isBackup } from "#cli/backup";
 import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { downloadSnapshot, saveWhole, staleFlag } from "./download.ts";
 
@@ -17,6 +18,14 @@ async function run(context: Context): Promise<number> {
   if (context.args.length > 1) return failUsage(context, "This command takes either no arguments or one: <filename>");
   const path = context.args[0] ?? defaultName(context);
   try {
+    if (await isBackup(path)) {
+      const message = `${path} is a backup, which contains keys that a snapshot lacks`;
+      return fail(
+        context,
+        "Failed to write snapshot file: ",
+        failure("conflict", message, { hint: "choose another name" }),
+      );
+    }
     const downloaded = await saveWhole(path, ({ fd }) =>
       downloadSnapshot(context, (bytes) => appendFileSync(fd, bytes)),
     );
