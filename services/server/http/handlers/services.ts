@@ -13,6 +13,9 @@ import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
 const TABLE = "service_registrations";
+/** The tags of a namespace are sorted and encoded in one turn. After this many, each further service gets only a few. */
+const NAMESPACE_TAGS_MAX = 100_000;
+const SERVICE_TAGS_MIN = 20;
 
 const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
@@ -24,13 +27,22 @@ const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 const tableIndex = (store: Store): number => Math.max(1, store.tableIndex(TABLE));
 
 function byNamespace(store: Store, request: ApiRequest): NamespaceServices[] {
-  const groups = new Map<string, ServiceStub[]>();
+  const groups = new Map<string, { readonly services: ServiceStub[]; tagsLeft: number }>();
   for (const { namespace, name, tags } of store.services.all(wantedNamespace(request))) {
-    const services = groups.get(namespace) ?? [];
-    groups.set(namespace, services);
-    services.push({ serviceName: name, tags: [...tags.keys()].sort() });
+    if (request.sees?.(namespace) === false) continue;
+    const group = groups.get(namespace) ?? { services: [], tagsLeft: NAMESPACE_TAGS_MAX };
+    groups.set(namespace, group);
+    const listed = firstOf(tags.keys(), Math.max(SERVICE_TAGS_MIN, group.tagsLeft));
+    group.tagsLeft -= listed.length;
+    group.services.push({ serviceName: name, tags: listed.sort() });
   }
-  return [...groups].map(([namespace, services]) => ({ namespace, services }));
+  return [...groups].map(([namespace, { services }]) => ({ namespace, services }));
+}
+
+function firstOf(tags: Iterable<string>, count: number): string[] {
+  const first: string[] = [];
+  for (const tag of tags) if (first.push(tag) === count) break;
+  return first;
 }
 
 const listServices: Handler = (request, ports) =>
