@@ -204,9 +204,14 @@ export class Store {
     return this.#scheduling.row;
   }
 
-  /** Returns the system jobs that are not stopped. Every new or changed node may have to run them. */
+  /** Returns the system and sysbatch jobs that are not stopped. */
   systemJobs(): Job[] {
     return this.#jobsAt(this.#jobIndexes.system);
+  }
+
+  /** Returns the system jobs that a node should catch up on. A launch that has ended is over for all nodes. */
+  openSystemJobs(): Job[] {
+    return this.systemJobs().filter(({ parentId, status }) => parentId === "" || status !== "dead");
   }
 
   /** Returns the periodic jobs that are launched by their schedules. */

@@ -56,7 +56,7 @@ async function confirm(
   if (job.stop) return reportStopped(context, job, allocs.value, evalIndex);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run" && !isEarlierWork(job, alloc));
   // A system job has one instance for each node that fits, which may be none.
-  if (wanted.length === 0 && isSystemJob(job)) return explainNowhere(context, id, namespace);
+  if (wanted.length === 0 && isSystemJob(job)) return explainNowhere(context, job);
   if (isBatchJob(job)) hintAtFinished(context, wanted, evalIndex);
   const failedIds = wanted.filter((alloc) => alloc.clientStatus === "failed").map((alloc) => shortId(alloc.id));
   return (
@@ -158,8 +158,9 @@ function ofNewestVersion(allocs: readonly AllocListStub[]): AllocListStub[] {
   return allocs.filter(({ jobVersion }) => jobVersion === newest);
 }
 
-function explainNowhere(context: Context, id: string, namespace: string): number {
-  const message = `No node may run the job ${JSON.stringify(id)} now. It starts on each node that meets its constraints.`;
+function explainNowhere(context: Context, { id, namespace, parentId }: Job): number {
+  const later = parentId === "" ? "It starts on each node that meets its constraints." : "It is not started later.";
+  const message = `No node may run the job ${JSON.stringify(id)} now. ${later}`;
   const hint = `\`${whyCommand({ id, namespace })}\` says what keeps each node from running it`;
   fail(context, "", err("invalid", message, { hint }).failure);
   return EXIT_NOT_PLACED;

@@ -147,7 +147,7 @@ export class CsiVolumes {
   /** A system job skips the nodes that lack its volumes, and so has no blocked evaluation that a new volume could wake. */
   #systemEvaluations({ namespace, id, operation }: CSIVolume): Evaluation[] {
     const { store, clock, random } = this.#ports;
-    return (operation === "" ? store().systemJobs() : [])
+    return (operation === "" ? store().openSystemJobs() : [])
       .filter(
         (job) =>
           job.namespace === namespace && job.taskGroups?.flatMap(csiVolumeRequests).some(({ source }) => source === id),

@@ -27,7 +27,7 @@ export function nodeEvaluations(
   const stopping = (change === "changed" ? slots.filter((slot) => isStopping(store, slot)) : [])
     .map((slot) => allocations.jobAt(slot))
     .map((job) => store.job(job.namespace, job.id) ?? job);
-  const jobs = new Set([...running, ...stopping, ...store.systemJobs()].filter((job) => job !== undefined));
+  const jobs = new Set([...running, ...stopping, ...store.openSystemJobs()].filter((job) => job !== undefined));
   const nowMs = clock.nowMs();
   return [...jobs].map((job) =>
     newEvaluation(job, "node-update", { id: uuidFrom(random), nowMs }, { nodeId, jobModifyIndex: job.jobModifyIndex }),

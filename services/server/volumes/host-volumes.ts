@@ -176,7 +176,7 @@ export class HostVolumes {
   #systemEvaluations({ namespace, name, nodeId }: HostVolume): Evaluation[] {
     const { store, clock, random } = this.#ports;
     return store()
-      .systemJobs()
+      .openSystemJobs()
       .filter((job) => job.namespace === namespace)
       .filter(({ taskGroups }) => taskGroups?.flatMap(hostVolumeRequests).some(({ source }) => source === name))
       .map((job) =>
