@@ -257,6 +257,7 @@ export class Store {
     this.jobs.delete(rowKey(namespace, id));
     this.summaries.delete(rowKey(namespace, id));
     this.deletePeriodicLaunch(namespace, id);
+    this.jobSizes.replaceEvents(this.scalingEventsOf(namespace, id), undefined);
     if (this.scalingEvents.delete(rowKey(namespace, id)))
       this.#note({ table: "scaling_event", id, namespace, kind: "delete" });
     this.#note({ table: "jobs", id, namespace, kind: "delete" });
@@ -298,6 +299,7 @@ export class Store {
 
   putScalingEvents(events: JobScalingEvents): void {
     const { namespace, jobId } = events;
+    this.jobSizes.replaceEvents(this.scalingEventsOf(namespace, jobId), events);
     this.scalingEvents.set(rowKey(namespace, jobId), events);
     this.#note({ table: "scaling_event", id: jobId, namespace, kind: "upsert" });
   }
@@ -311,14 +313,18 @@ export class Store {
 
   putEvaluation(evaluation: Evaluation): void {
     const { id, namespace, jobId } = evaluation;
-    this.#evaluationCounts.change(this.evaluations.get(id), evaluation);
+    const known = this.evaluations.get(id);
+    this.#evaluationCounts.change(known, evaluation);
+    this.jobSizes.replaceEvaluation(known, evaluation);
     this.evaluations.set(id, evaluation);
     this.#evaluationsOfJob.set(rowKey(namespace, jobId, id), id);
     this.#note({ table: "evals", id, namespace, kind: "upsert", jobId });
   }
 
   deleteEvaluation({ id, namespace, jobId }: Evaluation): void {
-    this.#evaluationCounts.change(this.evaluations.get(id), undefined);
+    const known = this.evaluations.get(id);
+    this.#evaluationCounts.change(known, undefined);
+    this.jobSizes.replaceEvaluation(known, undefined);
     this.evaluations.delete(id);
     this.#evaluationsOfJob.delete(rowKey(namespace, jobId, id));
     this.#note({ table: "evals", id, namespace, kind: "delete", jobId });

@@ -117,3 +117,19 @@ test("a namespace that has used its share of the memory gets no new jobs until i
   await jobs.deregister({ namespace: "default", jobId, purge: true, evalPriority: 0, noShutdownDelay: false });
   expect((await dispatch("e")).ok).toBe(true);
 });
+
+test("evaluations and scaling events count towards the share of a namespace", async () => {
+  const scaling = { namespace: "default", jobId: "web", group: "web", count: null, message: "", error: false };
+  const meta = { list: Array.from({ length: 100 }, () => ({})) };
+  for (const write of [
+    (jobs: Jobs) => jobs.evaluate("default", "web"),
+    (jobs: Jobs) => jobs.scale({ ...scaling, meta, jobModifyIndex: 0, submitter }),
+  ]) {
+    const region = new ManualLeader();
+    region.store.putJob(sampleJob());
+    const jobs = jobsOf(region, { bytesMax: 50_000 });
+    const accepted: boolean[] = [];
+    for (let count = 0; count < 100; count++) accepted.push((await write(jobs)).ok);
+    expect([accepted[0], accepted.at(-1)]).toEqual([true, false]);
+  }
+});

@@ -4,7 +4,6 @@ import { listed, type ParseRequest, warningText } from "#core/jobspec";
 import {
   type Evaluation,
   type EvaluationTrigger,
-  isParameterized,
   isParent,
   Job,
   type JobExplanation,
@@ -38,7 +37,7 @@ import type { JobParser } from "./parser.ts";
 import { planJob } from "./plan.ts";
 import { driversOf, type NodeDrivers } from "./plugin-drivers.ts";
 import { type AdmissionPolicies, refusalOf, type Submitter } from "./policies.ts";
-import { humanBytes, refuseKindChange, refuseOverQuota, refuseSystemScaling } from "./refusals.ts";
+import { humanBytes, refuseEvaluation, refuseKindChange, refuseOverQuota, refuseSystemScaling } from "./refusals.ts";
 import { type Registered, scale, type Scaling } from "./scale.ts";
 
 export interface JobsPorts extends StatePorts, GatewayPorts {
@@ -431,8 +430,8 @@ export class Jobs {
   async evaluate(namespace: string, jobId: string, forcesRetry = false): Promise<Result<Registered>> {
     const job = this.#ports.store().job(namespace, jobId);
     if (!job) return err("invalid", "job not found");
-    if (job.periodic) return err("invalid", "can't evaluate periodic job");
-    if (isParameterized(job)) return err("invalid", "can't evaluate parameterized job");
+    const refusal = refuseEvaluation(job) ?? this.#refuseSize(namespace, "job");
+    if (refusal) return refusal;
     const evaluation = { ...this.#evaluation(job, "job-register", 0), jobModifyIndex: job.modifyIndex };
     const name = forcesRetry ? "forcedRetry" : "evaluationUpdate";
     const written = await this.#ports.propose({ name, payload: { evaluations: [evaluation] } });
@@ -444,7 +443,7 @@ export class Jobs {
   /** Changes the count of a group. */
   scale({ submitter, ...scaling }: Scaling & Submitted): Promise<Result<Registered>> {
     const { store, policies, trackedVersions, limits } = this.#ports;
-    const refusal = scaling.count === null ? undefined : this.#refuseSize(scaling.namespace, "version");
+    const refusal = this.#refuseSize(scaling.namespace, "version");
     if (refusal) return Promise.resolve(refusal);
     const change = () => scalingChange(store().job(scaling.namespace, scaling.jobId), scaling);
     return policies.enforce(scaling.namespace, submitter, change, async ({ warnings }) =>

@@ -1,6 +1,6 @@
 /** The checks that refuse an otherwise valid job, with their error messages. */
 import { err, type Result } from "#core/base";
-import type { Job, JobPlanResponse } from "#core/model";
+import { isParameterized, type Job, type JobPlanResponse } from "#core/model";
 
 /**
  * Refuses `scaling` in a system job. This is not part of `validateJob`, because Nomad's validation accepts such a job
@@ -47,4 +47,9 @@ export function humanBytes(bytes: number): string {
   return power === 0
     ? `${bytes} B`
     : `${amount < 10 ? (Math.floor(amount * 10 + 0.5) / 10).toFixed(1) : Math.round(amount)} ${units[power]}`;
+}
+
+export function refuseEvaluation(job: Job): Result<never> | undefined {
+  if (job.periodic) return err("invalid", "can't evaluate periodic job");
+  return isParameterized(job) ? err("invalid", "can't evaluate parameterized job") : undefined;
 }

@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { ScalingPolicy } from "#core/model";
+import { empty } from "#core/schema";
+import { estimatedBytes } from "./memory-estimate.ts";
+
+test("the names in a map count, unlike those of declared fields", () => {
+  const small = (at: number) => ({ [`name-${at}`]: 0 });
+  const policy = { maps: Array.from({ length: 1000 }, (_, at) => small(at)) };
+  expect(estimatedBytes(ScalingPolicy, empty(ScalingPolicy))).toBeLessThan(200);
+  expect(estimatedBytes(ScalingPolicy, empty(ScalingPolicy, { policy }))).toBeGreaterThan(150_000);
+});
