@@ -51,6 +51,12 @@ test("large services are refused only in a group with many tasks", () => {
   expect(problems({ services, tasks: tasks(100) })).toContain("characters of services");
 });
 
+test("native services are refused if the servers could not store their tags", () => {
+  const tags = names(2_000).map((name) => name.padEnd(70, "x"));
+  expect(problems({ services: [empty(Service, { provider: "consul", tags })] })).toBe("");
+  expect(problems({ services: [empty(Service, { provider: "nomad", tags })] })).toContain("characters of tags");
+});
+
 const withTask = (task: Partial<Task>, count = 1) => ({
   tasks: names(count).map((name) => sampleTask({ ...task, name })),
 });

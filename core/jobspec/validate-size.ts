@@ -13,6 +13,8 @@ const TASK_UPSTREAMS_MAX = 5_000;
 const TASK_SERVICE_CHARACTERS_MAX = 16_000_000;
 /** The maximum size of a group's services. A node reports them for every allocation. */
 const SERVICE_CHARACTERS_MAX = 1_000_000;
+/** The maximum size of the tags of a group's native services. The servers store at most 128 KiB of services for an allocation. */
+const NATIVE_TAG_CHARACTERS_MAX = 100_000;
 /** The maximum product of a group's tasks and the size of the metadata and port labels that each of them inherits. */
 const TASK_INHERITED_CHARACTERS_MAX = 4 * 1024 * 1024;
 /** The maximum number of checks that a node runs itself for an allocation. */
@@ -85,7 +87,10 @@ function groupSizeProblems(subject: string, group: TaskGroup, jobKeys: number, j
   const shared = 2 * (jobKeys + keyCount(group.meta)) + 10 * ports.length + 3 * upstreams.length;
   const variablesOf = (task: Task): number => shared + 2 * keyCount(task.meta) + keyCount(task.env);
   const variables = tasks.reduce((most, task) => Math.max(most, variablesOf(task)), 0);
-  const serviceCharacters = JSON.stringify([group, ...tasks].flatMap(({ services }) => services ?? [])).length;
+  const services = [group, ...tasks].flatMap((owner) => owner.services ?? []);
+  const serviceCharacters = JSON.stringify(services).length;
+  const native = services.filter(({ provider }) => provider === "nomad");
+  const tagCharacters = JSON.stringify(native.map(({ tags, canaryTags }) => [tags, canaryTags])).length;
   const labelCharacters = ports.reduce((sum, { label }) => sum + label.length, 0);
   const inherited = jobCharacters + JSON.stringify(group.meta).length + 10 * labelCharacters;
   return when(
@@ -108,6 +113,10 @@ function groupSizeProblems(subject: string, group: TaskGroup, jobKeys: number, j
     [
       serviceCharacters > SERVICE_CHARACTERS_MAX,
       `${subject} may have at most ${SERVICE_CHARACTERS_MAX} characters of services as JSON, but has ${serviceCharacters}; remove tags and checks`,
+    ],
+    [
+      tagCharacters > NATIVE_TAG_CHARACTERS_MAX,
+      `${subject} may have at most ${NATIVE_TAG_CHARACTERS_MAX} characters of tags in services with provider = "nomad", but has ${tagCharacters}; remove tags`,
     ],
     [
       tasks.length * inherited > TASK_INHERITED_CHARACTERS_MAX,
