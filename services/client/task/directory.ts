@@ -145,7 +145,8 @@ export function hasData({ shared }: AllocPlaces): boolean {
 /**
  * Moves the data of an ended allocation to its replacement (`ephemeral_disk.sticky`): the folder `alloc/data`, and the
  * folder `local` of each task. If a folder is missing, it has been moved before. Other users cannot reach the data until
- * `admitData` has run.
+ * `admitData` has run. A failure undoes the move, because the replacement may be stopped before the next attempt, and a
+ * part of the data would then be taken for all of it.
  */
 export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly string[]): Result<void> {
   const data = (places: AllocPlaces): string => join(places.shared, "data");
@@ -155,12 +156,21 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
   const pairs = [[data(from), data(to)] as const, ...ofTasks].filter(([old]) => existsSync(old));
   if (pairs.length === 0) return ok(undefined);
   return attempt(`the data of ${to.root}`, () => {
-    makeRoot(to);
-    chmodSync(to.root, SECRET_MODE);
-    for (const [old, target] of pairs) {
-      mkdirSync(dirname(target), { recursive: true });
-      rmSync(target, { recursive: true, force: true });
-      renameSync(old, target);
+    const isNew = !existsSync(to.root);
+    const moved: (typeof pairs)[number][] = [];
+    try {
+      makeRoot(to);
+      chmodSync(to.root, SECRET_MODE);
+      for (const [, target] of pairs) mkdirSync(dirname(target), { recursive: true });
+      for (const [old, target] of pairs) {
+        rmSync(target, { recursive: true, force: true });
+        renameSync(old, target);
+        moved.push([old, target]);
+      }
+    } catch (cause) {
+      for (const [old, target] of moved) renameSync(target, old);
+      if (isNew) rmSync(to.root, { recursive: true, force: true });
+      throw cause;
     }
   });
 }
