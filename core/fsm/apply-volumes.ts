@@ -104,10 +104,13 @@ function deleteClaim({ store: { volumes } }: Applying, { namespace, id }: Volume
 }
 
 function put({ store, index, timeMs }: Applying, volume: HostVolume): void {
-  store.volumes.put({ ...volume, state: stateOf(store, volume), modifyIndex: index, modifyTimeMs: timeMs });
+  store.volumes.put({ ...volume, state: stateOfVolume(store, volume), modifyIndex: index, modifyTimeMs: timeMs });
 }
 
-function stateOf({ nodes }: Store, { id, name, nodeId, operation, state }: HostVolume): HostVolume["state"] {
+export function stateOfVolume(
+  { nodes }: Store,
+  { id, name, nodeId, operation, state }: HostVolume,
+): HostVolume["state"] {
   if (operation === "create") return "pending";
   const node = nodes.get(nodeId);
   if (operation === "delete" || node?.status !== "ready") return "unavailable";
@@ -118,7 +121,7 @@ function stateOf({ nodes }: Store, { id, name, nodeId, operation, state }: HostV
 /** Updates the states of a node's volumes after the node has changed. */
 export function settleVolumesOf(applying: Applying, nodeId: string): void {
   for (const volume of applying.store.volumes.ofNode(nodeId))
-    if (stateOf(applying.store, volume) !== volume.state) put(applying, volume);
+    if (stateOfVolume(applying.store, volume) !== volume.state) put(applying, volume);
 }
 
 /**

@@ -1,7 +1,8 @@
 /** A restore takes the state back, but not the world outside. What the replaced state knows about that world stays true. */
-import { type CsiClaim, isSilent, type MeshAuthority, type StoredCsiVolume } from "#core/model";
+import { type CsiClaim, type HostVolume, isSilent, type MeshAuthority, type StoredCsiVolume } from "#core/model";
 import { csiClaimKey, type Store } from "#core/store";
 import { ensurePools } from "./apply-pools.ts";
+import { stateOfVolume } from "./apply-volumes.ts";
 
 interface Switch {
   readonly replaced: Store;
@@ -16,14 +17,17 @@ export interface OutsideFacts {
   readonly claimKeys: ReadonlySet<string>;
   /** The volumes whose deletion the controller has not confirmed. */
   readonly deletions: readonly StoredCsiVolume[];
+  /** The host volumes whose deletion their nodes have not confirmed. */
+  readonly hostDeletions: readonly HostVolume[];
 }
 
-export function outsideFactsOf({ regionId, mesh, csi }: Store): OutsideFacts {
+export function outsideFactsOf({ regionId, mesh, csi, volumes }: Store): OutsideFacts {
   return {
     regionId,
     authority: mesh.authority.row,
     claimKeys: new Set(Array.from(csi.claims.values(), csiClaimKey)),
     deletions: [...csi.volumes.values()].filter(({ operation }) => operation === "delete"),
+    hostDeletions: volumes.unfinished().filter(({ operation }) => operation === "delete"),
   };
 }
 
@@ -34,7 +38,8 @@ export function restoreFinishName(current: Store, saved: OutsideFacts): "restore
     locked !== undefined ||
     newerAuthority(current, saved) !== undefined ||
     newerClaims(current, saved).length > 0 ||
-    staleDeletions(current, saved).length > 0;
+    staleDeletions(current, saved).length > 0 ||
+    staleHostDeletions(current, saved).length > 0;
   return differs ? "restoreFinishCarryingOver" : "restoreFinish";
 }
 
@@ -49,6 +54,10 @@ export function carryOver(replaced: Store, restored: Store, timeMs: number): voi
   }
   for (const volume of staleDeletions(replaced, saved))
     restored.csi.put({ ...volume, operation: "", modifyIndex: restored.lastIndex });
+  for (const volume of staleHostDeletions(replaced, saved)) {
+    const kept = { ...volume, operation: "", modifyIndex: restored.lastIndex } as const;
+    restored.volumes.put({ ...kept, state: stateOfVolume(restored, kept) });
+  }
   for (const claim of newerClaims(replaced, saved)) carryClaim(states, claim);
 }
 
@@ -79,6 +88,11 @@ function staleDeletions({ csi }: Store, { deletions }: OutsideFacts): StoredCsiV
   return deletions.filter(
     ({ pluginId, externalId }) => csi.withExternalId(pluginId, externalId)?.operation !== "delete",
   );
+}
+
+/** A deletion that failed after the snapshot must not be repeated, because the volume may have been used since. */
+function staleHostDeletions({ volumes }: Store, { hostDeletions }: OutsideFacts): HostVolume[] {
+  return hostDeletions.filter(({ namespace, id }) => volumes.get(namespace, id)?.operation !== "delete");
 }
 
 function newerClaims({ csi }: Store, { claimKeys }: OutsideFacts): CsiClaim[] {

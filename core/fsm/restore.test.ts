@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { concatBytes, orThrow } from "#core/base";
-import { MeshAuthority, MeshRoot, Namespace, RootKey } from "#core/model";
+import { HostVolume, MeshAuthority, MeshRoot, Namespace, RootKey } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
 import { outsideFactsOf, restoreFinishName } from "./carry-over.ts";
@@ -96,4 +96,18 @@ test.each([
   const { mesh, rootKeys } = machine.store;
   expect(mesh.authority.row?.roots).toMatchObject([{ id }]);
   expect([rootKeys.get(id)?.keyId, rootKeys.active?.keyId]).toEqual([id, "saved"]);
+});
+
+test.each([
+  ["", ""],
+  ["delete", "delete"],
+] as const)("the saved deletion of a host volume whose operation is now %j is restored as %j", (now, expected) => {
+  const volume = empty(HostVolume, { id: "v", namespace: "default", name: "data", nodeId: "n" });
+  const [machine, { store }] = [machineWith("current", 1), machineWith("saved", 1)];
+  machine.store.volumes.put({ ...volume, operation: now });
+  store.volumes.put({ ...volume, operation: "delete" });
+  const name = restoreFinishName(machine.store, outsideFactsOf(store));
+  apply(machine, 2, part(0, concatBytes([...persistForBackup(store)])));
+  orThrow(apply(machine, 3, { name, payload: { uploadId } }).outcome);
+  expect(machine.store.volumes.get("default", "v")?.operation).toBe(expected);
 });

@@ -82,3 +82,10 @@ test("a change of a volume does not replace its missing folder with an empty one
   expect(await volumes.apply(volume)).toMatchObject({ failure: { message: expect.stringContaining("is missing") } });
   expect([existsSync(volume.hostPath), (await volumes.find("", "data")).ok]).toEqual([false, false]);
 });
+
+test("a repeated deletion spares a folder that has been registered as another volume", async () => {
+  const { volumes } = await opened();
+  const old = orThrow(await volumes.apply(wanted("mkdir")));
+  orThrow(await volumes.apply({ ...wanted(""), hostPath: old.hostPath }));
+  expect([(await volumes.apply({ ...old, operation: "delete" })).ok, existsSync(old.hostPath)]).toEqual([true, true]);
+});

@@ -227,9 +227,14 @@ export class NodeVolumes {
 
   /** Deletes the storage of a volume. A volume without a plugin was only registered, so its data stays. */
   async #destroy(volume: HostVolume): Promise<Result<unknown>> {
-    if (volume.pluginId === "") return ok(undefined);
-    const plugin = this.#plugins.find(volume.pluginId);
-    return plugin.ok ? plugin.value.delete(volume) : plugin;
+    const { id, name, pluginId, hostPath } = volume;
+    // The folder of a volume that was deleted by force may have been registered again since.
+    const isInUse = this.#records.all.some((other) => other.id !== id && other.hostPath === hostPath);
+    if (pluginId === "" || (pluginId === BUILT_IN && isInUse)) return ok(undefined);
+    const plugin = this.#plugins.find(pluginId);
+    if (!plugin.ok) return plugin;
+    this.#options.logger.log("info", `deleting host volume ${name}`, { id, path: hostPath });
+    return plugin.value.delete(volume);
   }
 
   #restore(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
