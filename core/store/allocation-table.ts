@@ -13,6 +13,7 @@ import { CHUNK_ROWS, Column } from "./column.ts";
 import { CreationOrder } from "./creation-order.ts";
 import { type GroupVersion, groupVersion } from "./group-version.ts";
 import { isLive, JobCounts } from "./job-counts.ts";
+import { JobSizes } from "./job-sizes.ts";
 import { Links } from "./links.ts";
 import { NumberPool } from "./number-pool.ts";
 import { hostPorts, type Usage, withCores, withDevices, withVolumes } from "./usage.ts";
@@ -109,6 +110,7 @@ export class AllocationTable {
   readonly bytes = new ByteStore();
   readonly versions = new SharedValues<GroupVersion>();
   readonly jobs = new SharedValues<JobCounts>();
+  readonly jobSizes = new JobSizes();
   readonly evaluations = new SharedValues<string>();
   readonly deployments = new SharedValues<string>();
   readonly metrics = new SharedValues<SharedMetric>();
@@ -224,6 +226,7 @@ export class AllocationTable {
     const { namespace, id, createIndex, version } = job;
     return this.versions.use(versionKey(namespace, id, createIndex, version, group.name), () => {
       const jobNumber = this.useJob(namespace, id);
+      this.jobSizes.hold(job);
       return groupVersion(job, group, jobNumber, this.jobs.at(jobNumber));
     });
   }
@@ -237,7 +240,9 @@ export class AllocationTable {
 
   dropVersion(number: number): void {
     this.versions.drop(number);
-    if (!this.versions.isUsed(number)) this.jobs.drop(this.versions.at(number).jobNumber);
+    if (this.versions.isUsed(number)) return;
+    this.jobs.drop(this.versions.at(number).jobNumber);
+    this.jobSizes.release(this.versions.at(number).job);
   }
 
   /** Adds a row that the log entry at `index` creates. */

@@ -1,6 +1,7 @@
 import { err, type Result } from "#core/base";
 import { Evaluation, Job, type JobScalingEvents, JobSubmission, ScalingEvent, TaskGroup } from "#core/model";
 import { estimatedBytes } from "./memory-estimate.ts";
+import { rowKey } from "./row-table.ts";
 
 /** The memory of a job apart from its specification: its summary and its places in the indexes. */
 const JOB_BYTES = 1500;
@@ -20,10 +21,28 @@ const measured = new WeakMap<object, number>();
  */
 export class JobSizes {
   readonly #namespaces = new Map<string, number>();
+  readonly #versions = new Map<string, { holders: number; readonly bytes: number }>();
   #totalBytes = 0;
 
   replaceVersion(old: Job | undefined, next: Job | undefined): void {
-    this.#replace(old, next, jobBytes);
+    if (next) this.hold(next);
+    if (old) this.release(old);
+  }
+
+  /** Counts a version until each call has its `release`. Allocations keep theirs in memory even after a purge. */
+  hold(job: Job): void {
+    const [key, bytes] = [keyOf(job), jobBytes(job)];
+    const known = this.#versions.get(key) ?? { holders: 0, bytes: 0 };
+    this.#add(job.namespace, bytes - known.bytes);
+    this.#versions.set(key, { holders: known.holders + 1, bytes });
+  }
+
+  release(job: Job): void {
+    const key = keyOf(job);
+    const known = this.#versions.get(key);
+    if (!known || --known.holders > 0) return;
+    this.#versions.delete(key);
+    this.#add(job.namespace, -known.bytes);
   }
 
   replaceSubmission(old: JobSubmission | undefined, next: JobSubmission | undefined): void {
@@ -52,7 +71,7 @@ export class JobSizes {
     const usedMib = Math.round((this.#namespaces.get(namespace) ?? 0) / 2 ** 20);
     const subject = `the jobs of namespace ${JSON.stringify(namespace)}`;
     return err("too_many", `${subject} have used up their share of the servers' memory (${usedMib} MiB)`, {
-      hint: "purge jobs, remove tags of versions, or wait for garbage collection; an operator can run `drover system gc`, or raise --max-old-space-size in NODE_OPTIONS on all servers",
+      hint: "purge jobs or remove tags of versions, and wait for garbage collection; an operator can run `drover system gc`, or raise --max-old-space-size in NODE_OPTIONS on all servers",
     });
   }
 
@@ -71,6 +90,10 @@ export class JobSizes {
     else this.#namespaces.set(namespace, sum);
     this.#totalBytes += bytes;
   }
+}
+
+function keyOf({ namespace, id, createIndex, version }: Job): string {
+  return rowKey(namespace, id, `${createIndex}.${version}`);
 }
 
 export function jobBytes(job: Job): number {

@@ -9,3 +9,8 @@ test("the names in a map count, unlike those of declared fields", () => {
   expect(estimatedBytes(ScalingPolicy, empty(ScalingPolicy))).toBeLessThan(200);
   expect(estimatedBytes(ScalingPolicy, empty(ScalingPolicy, { policy }))).toBeGreaterThan(150_000);
 });
+
+test("one character outside Latin-1 doubles the size of a string", () => {
+  const bytesOf = (first: string) => estimatedBytes(ScalingPolicy, empty(ScalingPolicy, { id: first.padEnd(1000) }));
+  expect(bytesOf("€") - bytesOf("é")).toBe(1000);
+});

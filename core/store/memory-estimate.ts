@@ -5,7 +5,7 @@ const STRING_BYTES = 24;
 const FIELD_BYTES = 8;
 /** Users choose the names in a map, so V8 needs a table or a class of its own for each map. */
 const MAP_BYTES = 64;
-const ENTRY_BYTES = 112;
+const ENTRY_BYTES = 88;
 const ANY: FieldType = { kind: "any" };
 
 /** Estimates the memory that a value needs in V8's heap after it has been decoded. `skipped` is a part to leave out. */
@@ -19,7 +19,7 @@ export function estimatedBytes<T extends object>(noun: Struct<T>, value: T, skip
 }
 
 function partBytes(type: FieldType, value: unknown): number {
-  if (typeof value === "string") return STRING_BYTES + value.length;
+  if (typeof value === "string") return textBytes(value);
   if (typeof value !== "object" || value === null) return 0;
   if (type.kind === "ref") return estimatedBytes(type.struct() as Struct<object>, value);
   if (value instanceof Uint8Array) return OBJECT_BYTES + value.length;
@@ -27,7 +27,12 @@ function partBytes(type: FieldType, value: unknown): number {
   if (Array.isArray(value))
     return value.reduce<number>((sum, item) => sum + FIELD_BYTES + partBytes(of, item), OBJECT_BYTES);
   return Object.keys(value).reduce(
-    (sum, name) => sum + ENTRY_BYTES + name.length + partBytes(of, Reflect.get(value, name)),
+    (sum, name) => sum + ENTRY_BYTES + textBytes(name) + partBytes(of, Reflect.get(value, name)),
     MAP_BYTES,
   );
+}
+
+/** V8 needs two bytes for every character of a string as soon as one of them is outside Latin-1. */
+function textBytes(text: string): number {
+  return STRING_BYTES + text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
 }

@@ -26,7 +26,6 @@ import { CsiTables } from "./csi-tables.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { JobIndexes, type JobScalingPolicy } from "./job-indexes.ts";
-import { JobSizes } from "./job-sizes.ts";
 import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
@@ -64,7 +63,7 @@ export class Store {
   readonly allocations = new AllocationTable();
   readonly jobs = new SequencedTable<Job>((row) => row.modifyIndex);
   readonly jobVersions = new RowTable<Job>();
-  readonly jobSizes = new JobSizes();
+  readonly jobSizes = this.allocations.jobSizes;
   readonly summaries = new RowTable<JobSummary>();
   readonly submissions = new RowTable<JobSubmission>();
   readonly evaluations = new SequencedTable<Evaluation>((row) => row.createIndex);
