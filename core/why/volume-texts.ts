@@ -17,7 +17,7 @@ export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFa
     case "missing":
       return {
         message: `${title} is missing`,
-        remedy: `create it in namespace ${job.namespace} with \`drover volume create\`, or add a \`host_volume\` block to the node's configuration`,
+        remedy: `create it in namespace ${job.namespace} with \`drover volume create\`, or add a \`host_volume\` block to the node's configuration; it does not get the data of a volume on another node`,
       };
     case "csi":
       return describeCsiFault(job, fault.name, fault.fault);
