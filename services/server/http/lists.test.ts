@@ -405,3 +405,18 @@ describe("a list of 100,000 variables", () => {
     expect(seen.size).toBe(51);
   });
 });
+
+test("the list of services shows a limited number of tags, and some of every service", async () => {
+  const tags = new Map(Array.from({ length: 150_000 }, (_, at) => [`tag-${at}`, 1]));
+  const summaries = ["a", "b"].map((name) => ({
+    namespace: "default",
+    name,
+    tags,
+    slots: new Set([0]),
+    modifyIndex: 1,
+  }));
+  vi.spyOn(store.services, "all").mockReturnValue(summaries);
+  const answer = await fetch(`http://127.0.0.1:${port}/v1/services`);
+  const [listed] = (await answer.json()) as { Services: { Tags: string[] }[] }[];
+  expect(listed?.Services.map(({ Tags }) => Tags.length)).toEqual([100_000, 20]);
+});
