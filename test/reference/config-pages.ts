@@ -60,7 +60,9 @@ function keysOf(prefix: string, keys: Keys, glossary: Glossary): string {
   const inert = entries
     .filter(([name, key]) => !hasEffect(prefix + name, key))
     .flatMap(([name, key]) => namesIn(name, key));
-  const note = `These keys of Nomad are accepted with a warning, but have no effect in this version: ${inert.map(code).join(", ")}.`;
+  const outcome =
+    prefix === "tls." ? "keep an agent with TLS from starting" : "are accepted with a warning, but have no effect";
+  const note = `These keys of Nomad ${outcome} in this version: ${inert.map(code).join(", ")}.`;
   return [table(["Key", "Type", "Default", "Meaning"], rows), inert.length > 0 ? note : ""].join("\n\n").trim();
 }
 
