@@ -13,6 +13,7 @@ export { type AgentFlags, type AgentOptions, resolveOptions } from "./options.ts
 export { checkRestoreTarget, restoreDataDirectory } from "./restore-directory.ts";
 export { checkTelemetry } from "./telemetry-part.ts";
 export { loadConfig } from "./load-config.ts";
+export { checkOnThisMachine } from "./machine-checks.ts";
 export { clusterSettings } from "./cluster-settings.ts";
 export { type FederationPart, openFederation } from "./federation-part.ts";
 export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";

@@ -1,14 +1,14 @@
-import { existsSync } from "node:fs";
+import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { err, ok, product, type Result } from "#core/base";
-import { type AgentOptions, checkTelemetry, loadConfig, resolveOptions } from "#cli/agent";
+import { type AgentOptions, checkOnThisMachine, checkTelemetry, loadConfig, resolveOptions } from "#cli/agent";
 import { type Command, type Context, fail } from "#cli/shell";
 
 export const command: Command = {
   path: ["config", "validate"],
   summary: "Validate config files/directories",
   usage: "<path> [<path>...]",
-  help: "Merges configuration files and folders as `agent -config` does, and makes the checks with which an agent starts.\nIt does not open the files and folders that the configuration names, so it works on any machine.",
+  help: "Merges configuration files and folders as `agent -config` does, and makes the checks with which an agent starts.\nIt also checks the certificates, host volumes and network interface that the configuration names. A problem with\nthem is an error if you can write to the data directory, and otherwise a warning, so the command works on any machine.\nIt does not check whether ports are free, and starts no plugins.",
   usesApi: false,
   flags: [],
   run,
@@ -36,13 +36,28 @@ async function run(context: Context): Promise<number> {
 }
 
 /** Checks the merged settings, and returns the warnings about them. */
-async function check({ args, program }: Context): Promise<Result<string[]>> {
+async function check({ args, program, nowMs }: Context): Promise<Result<string[]>> {
   const loaded = loadConfig(args);
   if (!loaded.ok) return loaded;
   const options = resolveOptions(loaded.value.settings, { dev: false, servers: undefined }, hostname());
   if (!options.ok) return options;
   const telemetry = await checkTelemetry(options.value);
-  return telemetry.ok ? ok([...loaded.value.warnings, ...risksOf(options.value, program)]) : telemetry;
+  if (!telemetry.ok) return telemetry;
+  const warnings = [...loaded.value.warnings, ...risksOf(options.value, program)];
+  // Scripts written for Nomad expect the command to look at nothing but the configuration.
+  const here = program === product.compatibleName ? ok(undefined) : checkOnThisMachine(options.value, nowMs());
+  if (here.ok) return ok(warnings);
+  if (isWritable(options.value.dataDir)) return here;
+  return ok([...warnings, `The agent would not start on this machine: ${here.failure.message}`]);
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function risksOf({ settings: { tls, server }, serverEnabled }: AgentOptions, program: string): string[] {

@@ -1,3 +1,3 @@
 /** Keeps the host volumes of a node: those from its configuration, and the dynamic ones that plugins create. */
-export type { VolumesConfig } from "./config.ts";
+export { checkHostPath, type VolumesConfig } from "./config.ts";
 export { NodeVolumes } from "./node-volumes.ts";
