@@ -1,15 +1,22 @@
-import { getHeapStatistics } from "node:v8";
+import { getHeapStatistics, type HeapInfo } from "node:v8";
 import { err, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "#core/model";
 import type { JobLimits } from "#server/jobs";
 
+type HeapUse = Pick<HeapInfo, "heap_size_limit" | "used_heap_size">;
+
 const CONFIGURED_PRIORITY_MAX = 32_766;
 /** The share of the heap for jobs. One namespace gets at most three quarters of it. */
 const JOB_HEAP_FRACTION_MAX = 0.6;
+/** V8 collects garbage before it has used half of the free heap, so a heap that is this full is mostly live. */
+const FULL_HEAP_FRACTION = 0.85;
+/** The share for jobs while the heap is full. It leaves room only to namespaces that use very little. */
+const FULL_JOB_HEAP_FRACTION_MAX = 0.1;
 
-export function jobBytesMax(): number {
-  return getHeapStatistics().heap_size_limit * JOB_HEAP_FRACTION_MAX;
+/** The size of jobs is only an estimate, and other state needs memory too, so the real use of the heap has the last word. */
+export function jobBytesMax({ heap_size_limit: limit, used_heap_size: used }: HeapUse = getHeapStatistics()): number {
+  return limit * (used < limit * FULL_HEAP_FRACTION ? JOB_HEAP_FRACTION_MAX : FULL_JOB_HEAP_FRACTION_MAX);
 }
 
 export function jobLimits({ server, mesh }: AgentSettings): JobLimits {
@@ -18,7 +25,6 @@ export function jobLimits({ server, mesh }: AgentSettings): JobLimits {
     countMax: Math.min(server?.job_max_count || JOB_COUNT_MAX, JOB_COUNT_MAX),
     priorityMax: server?.job_max_priority ?? PRIORITY_MAX,
     priorityDefault: server?.job_default_priority ?? PRIORITY_DEFAULT,
-    bytesMax: jobBytesMax(),
     prefersNativeMesh: mesh?.provider === "native",
   };
 }

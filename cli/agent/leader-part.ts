@@ -131,7 +131,7 @@ function leaderOptions({ server = {} }: AgentOptions["settings"]): LeaderOptions
     schedulerDefaults: schedulerDefaults(server),
     garbageIntervalMs: server.job_gc_interval ?? 300_000,
     trackedVersions: trackedJobVersions(server),
-    jobBytesMax: jobBytesMax(),
+    jobBytesMax,
     garbage: {
       evaluationAgeMs: server.eval_gc_threshold ?? defaultGarbageRules.evaluationAgeMs,
       batchEvaluationAgeMs: server.batch_eval_gc_threshold ?? defaultGarbageRules.batchEvaluationAgeMs,

@@ -19,7 +19,7 @@ import { Destinations } from "#server/progressive";
 import { autoscalerSettings } from "./autoscaler-settings.ts";
 import type { DiskRoom } from "./disk-room.ts";
 import { writeGatewayEntries } from "./gateway-entries.ts";
-import { jobLimits, trackedJobVersions } from "./job-limits.ts";
+import { jobBytesMax, jobLimits, trackedJobVersions } from "./job-limits.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -74,6 +74,7 @@ export function createUserServices(
       },
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
+      jobBytesMax,
       limits: { ...jobLimits(settings), autoscaler: autoscalerSettings(settings) },
       refuseDestinations: (job) => new Destinations(settings.mesh?.endpoint).refuseJob(job),
       ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul, proposeUnlessFull) }),

@@ -14,3 +14,8 @@ test("one character outside Latin-1 doubles the size of a string", () => {
   const bytesOf = (first: string) => estimatedBytes(ScalingPolicy, empty(ScalingPolicy, { id: first.padEnd(1000) }));
   expect(bytesOf("€") - bytesOf("é")).toBe(1000);
 });
+
+test("a short list counts with the spare room that V8 gives it", () => {
+  const policy = { lists: Array.from({ length: 1000 }, () => [0]) };
+  expect(estimatedBytes(ScalingPolicy, empty(ScalingPolicy, { policy }))).toBeGreaterThan(184_000);
+});

@@ -3,6 +3,9 @@ import type { FieldType, Struct } from "#core/schema";
 const OBJECT_BYTES = 32;
 const STRING_BYTES = 24;
 const FIELD_BYTES = 8;
+/** A list that has grown item by item keeps room for half as many items again, and for 16 more. */
+const LIST_BYTES = 176;
+const ITEM_BYTES = 12;
 /** Users choose the names in a map, so V8 needs a table or a class of its own for each map. */
 const MAP_BYTES = 64;
 const ENTRY_BYTES = 88;
@@ -25,7 +28,7 @@ function partBytes(type: FieldType, value: unknown): number {
   if (value instanceof Uint8Array) return OBJECT_BYTES + value.length;
   const of = type.kind === "list" || type.kind === "map" ? type.of : ANY;
   if (Array.isArray(value))
-    return value.reduce<number>((sum, item) => sum + FIELD_BYTES + partBytes(of, item), OBJECT_BYTES);
+    return value.reduce<number>((sum, item) => sum + ITEM_BYTES + partBytes(of, item), LIST_BYTES);
   return Object.keys(value).reduce(
     (sum, name) => sum + ENTRY_BYTES + textBytes(name) + partBytes(of, Reflect.get(value, name)),
     MAP_BYTES,

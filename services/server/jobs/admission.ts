@@ -33,8 +33,6 @@ export interface JobLimits {
   readonly countMax: number;
   readonly priorityMax: number;
   readonly priorityDefault: number;
-  /** The memory that the jobs of all namespaces may use together. */
-  readonly bytesMax?: number;
   /** Whether `mesh.provider` is `native`. */
   readonly prefersNativeMesh?: boolean;
   readonly autoscaler?: AutoscalerSettings;

@@ -22,7 +22,7 @@ const submitter: Submitter = {
   onVerdict: () => {},
 };
 
-function jobsOf(region: ManualLeader, more: Partial<JobLimits> = {}): Jobs {
+function jobsOf(region: ManualLeader, more: Partial<JobLimits> = {}, bytesMax = Infinity): Jobs {
   const limits = { countMax: 50_000, priorityMax: 100, priorityDefault: 50, ...more };
   const timers = region.clock;
   return new Jobs({
@@ -41,6 +41,7 @@ function jobsOf(region: ManualLeader, more: Partial<JobLimits> = {}): Jobs {
     maxSourceBytes: 10,
     trackedVersions: 6,
     limits,
+    jobBytesMax: () => bytesMax,
   });
 }
 
@@ -99,7 +100,7 @@ test.each([
 
 test("a namespace that has used its share of the memory gets no new jobs until it purges some", async () => {
   const region = new ManualLeader();
-  const jobs = jobsOf(region, { bytesMax: 1_000_000 });
+  const jobs = jobsOf(region, {}, 1_000_000);
   const options = { enforceIndex: false, jobModifyIndex: 0, preserveCounts: false, preserveResources: false };
   const register = (job: Job) =>
     jobs.register({ ...options, job, submitter, warnings: [], submission: null, evalPriority: 0 });
@@ -127,7 +128,7 @@ test("evaluations and scaling events count towards the share of a namespace", as
   ]) {
     const region = new ManualLeader();
     region.store.putJob(sampleJob());
-    const jobs = jobsOf(region, { bytesMax: 50_000 });
+    const jobs = jobsOf(region, {}, 50_000);
     const accepted: boolean[] = [];
     for (let count = 0; count < 100; count++) accepted.push((await write(jobs)).ok);
     expect([accepted[0], accepted.at(-1)]).toEqual([true, false]);

@@ -252,8 +252,8 @@ export class Jobs {
     nextTurn: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<Result<JobExplanation>> {
-    const { store, clock, limits } = this.#ports;
-    return explain(question, { store: store(), clock, nextTurn, signal, jobBytesMax: limits.bytesMax });
+    const { store, clock, jobBytesMax } = this.#ports;
+    return explain(question, { store: store(), clock, nextTurn, signal, jobBytesMax: jobBytesMax?.() });
   }
 
   /** Returns the differences between the versions of each pair as a JSON list. */
@@ -462,12 +462,12 @@ export class Jobs {
   dispatch(request: Dispatch & Submitted): Promise<Result<Launched & Pick<Registered, "warnings">>> {
     const change = () => dispatchChange(this.#ports.store().job(request.namespace, request.jobId), request);
     return this.#ports.policies.enforce(request.namespace, request.submitter, change, async ({ warnings }) =>
-      withWarnings(await dispatch(this.#ports, request, this.#ports.limits), warnings),
+      withWarnings(await dispatch(this.#ports, request, this.#ports.limits.priorityMax), warnings),
     );
   }
 
   #refuseSize(namespace: string, kind: "job" | "version"): Result<never> | undefined {
-    return this.#ports.store().jobSizes.refusal(namespace, kind, this.#ports.limits.bytesMax);
+    return this.#ports.store().jobSizes.refusal(namespace, kind, this.#ports.jobBytesMax?.());
   }
 
   #evaluation(job: Job, triggeredBy: EvaluationTrigger, evalPriority: number): Evaluation {

@@ -16,11 +16,7 @@ test.each(["a b", "/../../x", "a/./b"])(
       priority: 0,
       idempotencyToken: "",
     };
-    const refused = await dispatch(
-      { store: () => store } as StatePorts,
-      { ...request, idPrefix },
-      { priorityMax: 100 },
-    );
+    const refused = await dispatch({ store: () => store } as StatePorts, { ...request, idPrefix }, 100);
     expect(refused).toMatchObject({ failure: { field: "IdPrefixTemplate" } });
   },
 );

@@ -1,7 +1,6 @@
 import { type Clock, err, ok, type Random, type Result, uuidFrom } from "#core/base";
 import { type Command, dispatchFault, forceFault, type JobDispatch, type Outcome } from "#core/fsm";
 import type { Store } from "#core/store";
-import type { JobLimits } from "./admission.ts";
 
 export interface Launched {
   readonly jobId: string;
@@ -23,6 +22,8 @@ export interface StatePorts {
   readonly propose: (command: Command) => Promise<Result<{ readonly index: number; readonly outcome: Outcome }>>;
   readonly clock: Clock;
   readonly random: Random;
+  /** Returns the memory that the jobs of all namespaces may use together. */
+  readonly jobBytesMax?: () => number;
 }
 
 const PREFIX_LENGTH_MAX = 128;
@@ -42,11 +43,7 @@ export async function forceLaunch(ports: StatePorts, namespace: string, jobId: s
 }
 
 /** Creates a job from a parameterized one. */
-export async function dispatch(
-  ports: StatePorts,
-  request: Dispatch,
-  { priorityMax, bytesMax }: Pick<JobLimits, "priorityMax" | "bytesMax">,
-): Promise<Result<Launched>> {
+export async function dispatch(ports: StatePorts, request: Dispatch, priorityMax: number): Promise<Result<Launched>> {
   const { namespace, jobId, payload, meta, priority, idempotencyToken, idPrefix } = request;
   const job = ports.store().job(namespace, jobId);
   const fault = dispatchFault(job, request);
@@ -58,7 +55,7 @@ export async function dispatch(
     return err("bad_request", `the template for the id ${rule}`, { field: "IdPrefixTemplate" });
   }
   const isRepeated = ports.store().dispatchedJob(namespace, jobId, idempotencyToken) !== undefined;
-  const refusal = isRepeated ? undefined : ports.store().jobSizes.refusal(namespace, "job", bytesMax);
+  const refusal = isRepeated ? undefined : ports.store().jobSizes.refusal(namespace, "job", ports.jobBytesMax?.());
   if (refusal) return refusal;
   const evaluationId = uuidFrom(ports.random);
   const seconds = Math.floor(ports.clock.nowMs() / 1000);

@@ -61,8 +61,8 @@ export interface LeaderOptions {
   readonly garbage: GarbageRules;
   /** The setting `server.job_tracked_versions`. */
   readonly trackedVersions: number;
-  /** The memory that the jobs of all namespaces may use together. */
-  readonly jobBytesMax?: number;
+  /** Returns the memory that the jobs of all namespaces may use together. */
+  readonly jobBytesMax?: () => number;
 }
 
 export interface LeaderPorts extends GarbagePorts {
@@ -300,7 +300,7 @@ export class Duties {
   /** Launches the periodic jobs whose time has come. If that fails, the next tick tries again. */
   async #launchDue(): Promise<void> {
     const { clock, store } = this.#ports;
-    const due = this.#launches.takeDue(store(), clock.nowMs(), this.#options.jobBytesMax);
+    const due = this.#launches.takeDue(store(), clock.nowMs(), this.#options.jobBytesMax?.());
     if (due.length === 0) return;
     const launches = due.map((launch) => ({ ...launch, evaluationId: uuidFrom(this.#ports.random) }));
     const written = await this.#ports.propose({ name: "periodicLaunches", payload: { launches } });
