@@ -14,7 +14,7 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, type Failure, ok, type Result } from "#core/base";
+import { err, failure, isCausedByNode, type Failure, ok, type Result } from "#core/base";
 import { makeNew, OTHERS_MAY_WRITE, type Owner } from "#client/confined";
 import { disarmTree } from "./disarm-tree.ts";
 
@@ -145,8 +145,8 @@ export function hasData({ shared }: AllocPlaces): boolean {
 /**
  * Moves the data of an ended allocation to its replacement (`ephemeral_disk.sticky`): the folder `alloc/data`, and the
  * folder `local` of each task. If a folder is missing, it has been moved before. Other users cannot reach the data until
- * `admitData` has run. A failure undoes the move, because the replacement may be stopped before the next attempt, and a
- * part of the data would then be taken for all of it.
+ * `admitData` has run. A passing fault of the node undoes the move, because the replacement may be stopped before the
+ * next attempt, and a part of the data would then be taken for all of it.
  */
 export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly string[]): Result<void> {
   const data = (places: AllocPlaces): string => join(places.shared, "data");
@@ -168,6 +168,9 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
         moved.push([old, target]);
       }
     } catch (cause) {
+      const reason = failure("io", (cause as Error).message, { cause: cause as Error });
+      // No attempt follows any other failure, and the replacement is better off with a part than with nothing.
+      if (!isDiskFull(reason) && !isCausedByNode(reason)) throw cause;
       for (const [old, target] of moved) renameSync(target, old);
       if (isNew) rmSync(to.root, { recursive: true, force: true });
       throw cause;

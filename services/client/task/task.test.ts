@@ -280,18 +280,6 @@ describe("the data of a replaced allocation", () => {
     rmSync(folder, { recursive: true });
   });
 
-  test("stays whole with the old allocation if a part of it cannot be moved", () => {
-    const folder = mkdtempSync(join(tmpdir(), "drover-task-"));
-    const allocations = join(folder, "local");
-    const [from, to] = [allocPlaces(allocations, "old"), allocPlaces(allocations, "new")];
-    mkdirSync(join(from.shared, "data"), { recursive: true });
-    // With this link, `web/local` would have to move into itself. That fails, as a move on a full disk can.
-    symlinkSync(folder, join(from.root, "web"));
-    expect(handOnData(from, to, ["web"]).ok).toBe(false);
-    expect([readdirSync(from.shared), readdirSync(allocations)]).toEqual([["data"], ["old"]]);
-    rmSync(folder, { recursive: true });
-  });
-
   test.runIf(process.getuid?.() === 0)("loses its setuid bits, but the targets of its links do not", async () => {
     const folder = mkdtempSync(join(tmpdir(), "drover-task-"));
     const [from, to] = [allocPlaces(folder, "old"), allocPlaces(folder, "new")];
