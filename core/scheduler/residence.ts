@@ -71,7 +71,7 @@ export class Residence {
     const { constraints, drivers } = feasibility.unmetBy(node);
     const { job, group } = this.#store.allocations.versionAt(slot);
     const isExcused = ({ lTarget, operand, rTarget }: Constraint): boolean =>
-      drivers.some((driver) => lTarget.startsWith(`\${attr.driver.${driver}`)) &&
+      drivers.some((driver) => lTarget.replace(/}$/, ".").startsWith(`\${attr.driver.${driver}.`)) &&
       constraintsOf(job, group).some(
         (old) => old.lTarget === lTarget && old.operand === operand && old.rTarget === rTarget,
       );
@@ -125,6 +125,8 @@ export class Residence {
   }
 }
 
+/** Affinities are left out, because they cannot rule out a node. */
 function deviceKey({ tasks }: TaskGroup): string {
-  return JSON.stringify((tasks ?? []).flatMap(({ resources }) => resources?.devices ?? []));
+  const requests = (tasks ?? []).flatMap(({ resources }) => resources?.devices ?? []);
+  return JSON.stringify(requests.map(({ name, count, constraints }) => [name, count, constraints]));
 }
