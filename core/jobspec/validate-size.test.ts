@@ -55,6 +55,8 @@ test("native services are refused if the servers could not store their tags", ()
   const tags = names(2_000).map((name) => name.padEnd(70, "x"));
   expect(problems({ services: [empty(Service, { provider: "consul", tags })] })).toBe("");
   expect(problems({ services: [empty(Service, { provider: "nomad", tags })] })).toContain("characters of tags");
+  const half = tags.slice(1_000);
+  expect(problems({ services: [empty(Service, { provider: "nomad", tags: half, canaryTags: half })] })).toBe("");
 });
 
 const withTask = (task: Partial<Task>, count = 1) => ({

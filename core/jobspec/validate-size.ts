@@ -90,7 +90,9 @@ function groupSizeProblems(subject: string, group: TaskGroup, jobKeys: number, j
   const services = [group, ...tasks].flatMap((owner) => owner.services ?? []);
   const serviceCharacters = JSON.stringify(services).length;
   const native = services.filter(({ provider }) => provider === "nomad");
-  const tagCharacters = JSON.stringify(native.map(({ tags, canaryTags }) => [tags, canaryTags])).length;
+  const tagCharacters = Math.max(
+    ...(["tags", "canaryTags"] as const).map((kind) => JSON.stringify(native.map((service) => service[kind])).length),
+  );
   const labelCharacters = ports.reduce((sum, { label }) => sum + label.length, 0);
   const inherited = jobCharacters + JSON.stringify(group.meta).length + 10 * labelCharacters;
   return when(
