@@ -25,13 +25,18 @@ export class JobSizes {
   #totalBytes = 0;
 
   replaceVersion(old: Job | undefined, next: Job | undefined): void {
-    if (next) this.hold(next);
+    if (next) this.#hold(next, jobBytes(next));
     if (old) this.release(old);
   }
 
   /** Counts a version until each call has its `release`. Allocations keep theirs in memory even after a purge. */
   hold(job: Job): void {
-    const [key, bytes] = [keyOf(job), jobBytes(job)];
+    // Every group of a job holds it, so measuring it each time would take quadratic time.
+    this.#hold(job, this.#versions.get(keyOf(job))?.bytes ?? jobBytes(job));
+  }
+
+  #hold(job: Job, bytes: number): void {
+    const key = keyOf(job);
     const known = this.#versions.get(key) ?? { holders: 0, bytes: 0 };
     this.#add(job.namespace, bytes - known.bytes);
     this.#versions.set(key, { holders: known.holders + 1, bytes });
