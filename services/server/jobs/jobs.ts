@@ -430,7 +430,7 @@ export class Jobs {
   async evaluate(namespace: string, jobId: string, forcesRetry = false): Promise<Result<Registered>> {
     const job = this.#ports.store().job(namespace, jobId);
     if (!job) return err("invalid", "job not found");
-    const refusal = refuseEvaluation(job) ?? this.#refuseSize(namespace, "job");
+    const refusal = refuseEvaluation(job) ?? this.#refuseSize(namespace, "version");
     if (refusal) return refusal;
     const evaluation = { ...this.#evaluation(job, "job-register", 0), jobModifyIndex: job.modifyIndex };
     const name = forcesRetry ? "forcedRetry" : "evaluationUpdate";
@@ -443,7 +443,8 @@ export class Jobs {
   /** Changes the count of a group. */
   scale({ submitter, ...scaling }: Scaling & Submitted): Promise<Result<Registered>> {
     const { store, policies, trackedVersions, limits } = this.#ports;
-    const refusal = this.#refuseSize(scaling.namespace, "version");
+    const isOwnEvent = scaling.count === null && submitter.requester.kind === "autoscaler";
+    const refusal = isOwnEvent ? undefined : this.#refuseSize(scaling.namespace, "version");
     if (refusal) return Promise.resolve(refusal);
     const change = () => scalingChange(store().job(scaling.namespace, scaling.jobId), scaling);
     return policies.enforce(scaling.namespace, submitter, change, async ({ warnings }) =>
