@@ -83,9 +83,10 @@ test("a change of a volume does not replace its missing folder with an empty one
   expect([existsSync(volume.hostPath), (await volumes.find("", "data")).ok]).toEqual([false, false]);
 });
 
-test("a repeated deletion spares a folder that has been registered as another volume", async () => {
+test.each(["", "/", "/sub"])("a repeated deletion spares a folder that is registered again as PATH%s", async (rest) => {
   const { volumes } = await opened();
   const old = orThrow(await volumes.apply(wanted("mkdir")));
-  orThrow(await volumes.apply({ ...wanted(""), hostPath: old.hostPath }));
+  mkdirSync(join(old.hostPath, "sub"));
+  orThrow(await volumes.apply({ ...wanted(""), hostPath: old.hostPath + rest }));
   expect([(await volumes.apply({ ...old, operation: "delete" })).ok, existsSync(old.hostPath)]).toEqual([true, true]);
 });

@@ -1,8 +1,9 @@
 import { existsSync, realpathSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
 import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
+import { isWithin } from "#client/confined";
 import { NodeCsi, type NodeCsiOptions } from "#client/csi";
 import { Queues } from "#client/waiting";
 import { checkHostPath } from "./config.ts";
@@ -135,7 +136,8 @@ export class NodeVolumes {
     if (copy === undefined || this.#records.named(name)?.hostPath !== hostPath) return;
     // Without this mark, the copy would be taken for the volume whenever the disk with the real folder is not mounted.
     await writeFile(copy + OUTDATED, `Volume ${id} was last seen in ${hostPath}.\n`, { flush: true }).catch(
-      () => undefined,
+      (error: Error) =>
+        logger.log("error", `cannot mark ${copy} as outdated: ${error.message}`, { hint: "remove that copy" }),
     );
     logger.log("warn", `host volume ${name} still uses ${hostPath}, and not the copy in ${copy}`, {
       hint: `to move it, stop its tasks and the agent, replace the copy with the old folder, and remove ${copy + OUTDATED}`,
@@ -229,7 +231,9 @@ export class NodeVolumes {
   async #destroy(volume: HostVolume): Promise<Result<unknown>> {
     const { id, name, pluginId, hostPath } = volume;
     // The folder of a volume that was deleted by force may have been registered again since.
-    const isInUse = this.#records.all.some((other) => other.id !== id && other.hostPath === hostPath);
+    const isInUse = this.#records.all.some(
+      (other) => other.id !== id && isWithin(realPathOf(hostPath), realPathOf(other.hostPath)),
+    );
     if (pluginId === "" || (pluginId === BUILT_IN && isInUse)) return ok(undefined);
     const plugin = this.#plugins.find(pluginId);
     if (!plugin.ok) return plugin;
@@ -286,7 +290,11 @@ function isPlainPath({ pluginId }: HostVolume): boolean {
 function otherFolderOf({ id, pluginId, hostPath }: HostVolume, volumesDirectory: string): string | undefined {
   const folder = join(volumesDirectory, id);
   if (pluginId !== BUILT_IN || !existsSync(folder)) return undefined;
-  return existsSync(hostPath) && realpathSync(hostPath) === realpathSync(folder) ? undefined : folder;
+  return realPathOf(hostPath) === realPathOf(folder) ? undefined : folder;
+}
+
+function realPathOf(path: string): string {
+  return existsSync(path) ? realpathSync(path) : resolve(path);
 }
 
 function existing(volume: HostVolume): Result<HostVolume> {
