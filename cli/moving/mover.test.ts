@@ -46,3 +46,8 @@ test("a lost allocation does not hold up a handover if its tasks have ended, or 
   expect((await handOver("dead", [{}]))[1]).toEqual(["job.deregister"]);
   expect((await handOver("running", []))[1]).toEqual(["job.deregister"]);
 });
+
+test("the advice fits a node that is back, and the allocations of other jobs do not count", async () => {
+  expect((await handOver("running", [{ status: "ready" }]))[0]).toContain("wait until its tasks have ended");
+  expect((await handOver("running", [{}], "web/api"))[1]).toEqual(["job.deregister"]);
+});

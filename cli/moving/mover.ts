@@ -208,12 +208,12 @@ export class Mover {
     const { source } = this.#move;
     const query = { namespace: job.namespace, filter: 'ClientStatus == "lost"' };
     const isOwn = ({ jobId }: AllocListStub): boolean =>
-      jobId === job.id || (isParent(job) && waitsForChildren(job) && jobId.startsWith(`${job.id}/`));
+      jobId === job.id ||
+      (waitsForChildren(job) && ["periodic", "dispatch"].some((kind) => jobId.startsWith(`${job.id}/${kind}-`)));
     const lost = (await source.list("allocations.list", AllocListStub, { query })).filter(isOwn);
-    for (const { id, nodeId, nodeName, taskStates } of lost.filter(mayRunUnseen)) {
+    for (const { id, nodeId, nodeName } of lost.filter(mayRunUnseen)) {
       const [node] = await source.list("nodes.list", NodeListStub, { query: { prefix: nodeId } });
-      // A node that is back and has never reported a task has not received the allocation.
-      if (!node || (node.status === "ready" && Object.keys(taskStates ?? {}).length === 0)) continue;
+      if (!node) continue;
       const remedy =
         node.status === "ready"
           ? "wait until its tasks have ended, or run `system gc` if the node no longer has them"
