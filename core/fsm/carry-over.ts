@@ -90,7 +90,7 @@ function staleDeletions({ csi }: Store, { deletions }: OutsideFacts): StoredCsiV
   );
 }
 
-/** A deletion that failed after the snapshot must not be repeated, because the volume may have been used since. */
+/** A deletion that has ended since the snapshot is not repeated. It may have failed, and the volume may be in use again. */
 function staleHostDeletions({ volumes }: Store, { hostDeletions }: OutsideFacts): HostVolume[] {
   return hostDeletions.filter(({ namespace, id }) => volumes.get(namespace, id)?.operation !== "delete");
 }

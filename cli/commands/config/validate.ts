@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
-import { err, ok, product, type Result } from "#core/base";
+import { err, messageWithHint, ok, product, type Result } from "#core/base";
 import { type AgentOptions, checkOnThisMachine, checkTelemetry, loadConfig, resolveOptions } from "#cli/agent";
 import { type Command, type Context, fail } from "#cli/shell";
 
@@ -48,7 +48,7 @@ async function check({ args, program, nowMs }: Context): Promise<Result<string[]
   const here = program === product.compatibleName ? ok(undefined) : checkOnThisMachine(options.value, nowMs());
   if (here.ok) return ok(warnings);
   if (isWritable(options.value.dataDir)) return here;
-  return ok([...warnings, `The agent would not start on this machine: ${here.failure.message}`]);
+  return ok([...warnings, `The agent would not start on this machine: ${messageWithHint(here.failure)}`]);
 }
 
 function isWritable(folder: string): boolean {

@@ -24,7 +24,7 @@ async function run(context: Context): Promise<number> {
   io.out(`Task group host volume claim ${id} successfully deleted\n`);
   hint(
     context,
-    `instance ${claim.value.nameIndex} may now get another volume, and another instance the one with its data`,
+    `instance ${claim.value.nameIndex} may now use another volume; its old one, with the data, may go to another instance`,
   );
   return 0;
 }
