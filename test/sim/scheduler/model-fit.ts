@@ -53,10 +53,14 @@ function isInReach({ datacenters, pool }: ModelJob, node: ModelNode): boolean {
  * Whether the node has the datacenter, pool, driver, GPUs and properties that the group needs. Its status and its allocations
  * are ignored.
  */
-export function suits({ job, group }: Work, node: ModelNode): boolean {
+export function suits(work: Work, node: ModelNode): boolean {
+  return isWanted(work, node) && node.hasDriver && areEnough(node.gpus, work.group.task);
+}
+
+/** Whether the job's own rules allow the node. It may still lack the driver or the GPUs. */
+export function isWanted({ job, group }: Work, node: ModelNode): boolean {
   const constraints = [...job.rules.constraints, ...group.rules.constraints];
-  const isEquipped = node.hasDriver && areEnough(node.gpus, group.task);
-  return isInReach(job, node) && isEquipped && constraints.every((each) => meets(node, each));
+  return isInReach(job, node) && constraints.every((each) => meets(node, each));
 }
 
 export function meets(node: ModelNode, { property, operand, value }: Condition): boolean {

@@ -1,6 +1,6 @@
 /** Compares what a job asks for with what runs. */
 import { isDeepStrictEqual } from "node:util";
-import { isApart, isOpen, suits } from "./model-fit.ts";
+import { areEnough, isApart, isOpen, isWanted, suits } from "./model-fit.ts";
 import {
   isOfGroup,
   isRunning,
@@ -76,12 +76,13 @@ function oneOnEachNode(needs: Needs, allocs: readonly ModelAlloc[], nodes: reado
     if (isOpen(job, node) && suits(needs, node) && !present.some((alloc) => alloc.node === node))
       needs.missing.push({ nameIndex: 0, node });
   // A new version that can run nowhere waits, and the old version keeps running.
-  const isStranded =
-    needs.missing.length === 0 && present.every((alloc) => alloc.job !== job && !suits(needs, alloc.node));
+  const isUnsuited = (alloc: ModelAlloc): boolean => !canContinue(alloc, needs) && !suits(needs, alloc.node);
+  const isStranded = needs.missing.length === 0 && present.every((alloc) => alloc.job !== job && isUnsuited(alloc));
   for (const alloc of present.filter((each) => each.job !== job)) {
     if (canContinue(alloc, needs)) needs.inPlace.push(alloc);
-    else if (!suits(needs, alloc.node) && !isStranded) needs.stop.push(alloc);
-    else if (isOpen(job, alloc.node) || isStranded) {
+    else if (isUnsuited(alloc) && !isStranded) {
+      if (!awaitsRepair(alloc, needs)) needs.stop.push(alloc);
+    } else if (isOpen(job, alloc.node) || isStranded) {
       needs.replace.push(alloc);
       needs.missing.push({ nameIndex: 0, node: alloc.node });
     }
@@ -93,5 +94,12 @@ function isLost(alloc: ModelAlloc): boolean {
 }
 
 function canContinue(alloc: ModelAlloc, work: Work): boolean {
-  return isRunning(alloc) && isDeepStrictEqual(alloc.group.task, work.group.task) && suits(work, alloc.node);
+  return isRunning(alloc) && isDeepStrictEqual(alloc.group.task, work.group.task) && isWanted(work, alloc.node);
+}
+
+/** Whether the node lacks only what the allocation already uses. The allocation then stays until that is back. */
+function awaitsRepair(alloc: ModelAlloc, work: Work): boolean {
+  const [old, next] = [alloc.group.task, work.group.task];
+  const needsSameGpus = old.gpus === next.gpus && old.gpuMemoryGib === next.gpuMemoryGib;
+  return isRunning(alloc) && isWanted(work, alloc.node) && (needsSameGpus || areEnough(alloc.node.gpus, next));
 }
