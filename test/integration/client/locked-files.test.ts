@@ -42,7 +42,8 @@ beforeEach(() => void (harness = new DriverHarness()));
 afterEach(() => harness.close());
 
 async function start(program: string) {
-  const script = `${PRELUDE}${program}\nprint("ready")\nwhile True: time.sleep(0.05); print("alive")`;
+  // `print` writes the line break separately, and `continues` needs output that ends with a whole line.
+  const script = `${PRELUDE}${program}\nos.write(1, b"ready\\n")\nwhile True: time.sleep(0.05); os.write(1, b"alive\\n")`;
   const request = harness.request("", {
     config: { command: "/usr/bin/python3", args: ["-uc", script] },
     resources: { cpuMhz: 100, memoryMb: 512, memoryMaxMb: 0 },
