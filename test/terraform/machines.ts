@@ -34,7 +34,10 @@ export function unencrypted(state: State): string[] {
 export async function configurationProblems(state: State, folder: string): Promise<string[]> {
   const firsts = machinesOf(state).filter(({ key }) => key.endsWith("-1"));
   const answers = await Promise.all(firsts.map((machine) => validate(machine, folder)));
-  return answers.filter((answer) => !/^\S+: Configuration is valid!\n$/.test(answer));
+  // The machines get their certificates when they start, so this machine lacks them.
+  const lackOfCertificate =
+    /WARNING: The agent would not start on this machine: cannot use the certificate .*ENOENT.*\n/;
+  return answers.filter((answer) => !/^\S+: Configuration is valid!\n$/.test(answer.replace(lackOfCertificate, "")));
 }
 
 async function validate(machine: Resource, parent: string): Promise<string> {
