@@ -56,21 +56,18 @@ export class VolumeNeeds {
     return this.#requests.map((request) => this.#claimFor(request)).find((claim) => claim !== undefined)?.nodeId;
   }
 
-  /** Whether the node's faults, if it has any, are passing ones of volumes that an earlier version of the group uses too. */
-  mayRecoverOn(node: Node, { volumes: used }: TaskGroup): boolean {
+  /** Whether every volume that the node cannot give is only unavailable for now, and is already used by `running`. */
+  mayRecoverOn(node: Node, running: TaskGroup): boolean {
     return this.#requests.every((request) => {
-      const fault = request.type === "csi" ? this.#csiFault(node, request) : this.#offerFault(node, request);
+      const fault = this.#faultOf(node, request);
       const isSame = ({ type, source }: VolumeRequest): boolean => type === request.type && source === request.source;
-      return !fault || (mayPass(fault) && Object.values(used ?? {}).some(isSame));
+      return !fault || (mayPass(fault) && Object.values(running.volumes ?? {}).some(isSame));
     });
   }
 
   faultOn(node: Node): VolumeFault | undefined {
     for (const request of this.#requests) {
-      const fault =
-        request.type === "csi"
-          ? this.#csiFault(node, request)
-          : (this.#claimFault(node, request) ?? this.#offerFault(node, request));
+      const fault = this.#faultOf(node, request);
       if (fault) return fault;
     }
     return undefined;
@@ -80,6 +77,11 @@ export class VolumeNeeds {
   refuse(node: Node): string | undefined {
     const found = this.faultOn(node);
     return found?.reason === "csi" ? csiFaultText(found.name, found.fault) : found && MISSING_VOLUMES;
+  }
+
+  #faultOf(node: Node, request: VolumeRequest): VolumeFault | undefined {
+    if (request.type === "csi") return this.#csiFault(node, request);
+    return this.#claimFault(node, request) ?? this.#offerFault(node, request);
   }
 
   #csiFault(node: Node, request: VolumeRequest): VolumeFault | undefined {
