@@ -14,7 +14,7 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, failure, isCausedByNode, type Failure, ok, type Result } from "#core/base";
+import { err, type Failure, meansNodeTrouble, ok, type Result } from "#core/base";
 import { makeNew, OTHERS_MAY_WRITE, type Owner } from "#client/confined";
 import { disarmTree } from "./disarm-tree.ts";
 
@@ -168,9 +168,8 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
         moved.push([old, target]);
       }
     } catch (cause) {
-      const reason = failure("io", (cause as Error).message, { cause: cause as Error });
       // No attempt follows any other failure, and the replacement is better off with a part than with nothing.
-      if (!isDiskFull(reason) && !isCausedByNode(reason)) throw cause;
+      if (!meansNodeTrouble((cause as NodeJS.ErrnoException).code ?? "")) throw cause;
       for (const [old, target] of moved) renameSync(target, old);
       if (isNew) rmSync(to.root, { recursive: true, force: true });
       throw cause;
