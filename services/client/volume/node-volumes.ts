@@ -95,9 +95,9 @@ export class NodeVolumes {
   /** Finds a volume for a task. After a reboot, this waits until the plugin has restored the volume. */
   async find(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
     const configured = this.#configured(name);
-    const found = configured ? ok(configured) : await this.#restore(namespace, name);
-    const checked = configured && checkHostPath(name, configured.path);
-    return checked?.ok === false ? checked : found;
+    if (!configured) return this.#restore(namespace, name);
+    const checked = checkHostPath(name, configured.path);
+    return checked.ok ? ok(configured) : checked;
   }
 
   /** Carries out the `operation` that a server asks for. The code `invalid` tells the server that a failure is final. */
@@ -230,15 +230,17 @@ export class NodeVolumes {
   /** Deletes the storage of a volume. A volume without a plugin was only registered, so its data stays. */
   async #destroy(volume: HostVolume): Promise<Result<unknown>> {
     const { id, name, pluginId, hostPath } = volume;
-    // The folder of a volume that was deleted by force may have been registered again since.
-    const isInUse = this.#records.all.some(
-      (other) => other.id !== id && isWithin(realPathOf(hostPath), realPathOf(other.hostPath)),
-    );
-    if (pluginId === "" || (pluginId === BUILT_IN && isInUse)) return ok(undefined);
+    if (pluginId === "" || (pluginId === BUILT_IN && this.#containsOtherVolume(volume))) return ok(undefined);
     const plugin = this.#plugins.find(pluginId);
     if (!plugin.ok) return plugin;
     this.#options.logger.log("info", `deleting host volume ${name}`, { id, path: hostPath });
     return plugin.value.delete(volume);
+  }
+
+  /** The folder of a volume that was deleted by force may have been registered again since. */
+  #containsOtherVolume({ id, hostPath }: HostVolume): boolean {
+    const folder = realPathOf(hostPath);
+    return this.#records.all.some((other) => other.id !== id && isWithin(folder, realPathOf(other.hostPath)));
   }
 
   #restore(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
