@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import type { RaftEntryKind } from "#core/raft";
 import { chainOf, readSegmentHeaders } from "./chain.ts";
-import { type Disk, segmentName } from "./disk.ts";
+import { type Disk, type LogIdentity, segmentName } from "./disk.ts";
 import type { StoredHardState } from "./hard-state.ts";
 import { lossAdvice, lossOf } from "./loss.ts";
 import { type Recovery, recoverLog } from "./recover.ts";
@@ -128,18 +128,26 @@ function isWanted(filter: InspectFilter, index: number, term: number, kind: Raft
 
 const ignore = { begin: () => {}, entry: () => {}, truncateAfter: () => {} };
 
-/** Checks the log as the server would at startup. `folder` only appears in the advice. */
-export function verifyLog(disk: Disk, snapshotIndex: number, folder = "DATA_DIR"): Result<InspectSummary> {
+/**
+ * Checks the log as the server would at startup. `folder` only appears in the advice. `known` is the identity that the
+ * data directory records, which is needed if no segment has a readable header.
+ */
+export function verifyLog(
+  disk: Disk,
+  snapshotIndex: number,
+  folder = "DATA_DIR",
+  known?: Omit<LogIdentity, "incarnation">,
+): Result<InspectSummary> {
   const files = readSegmentHeaders(disk, undefined);
   if (!files.ok) return files;
-  const owner = files.value.readable.at(-1)?.identity;
-  if (owner === undefined) return noSegment();
+  const owner = files.value.readable.at(-1)?.identity ?? known;
   const recovered = recoverLog(disk, owner, snapshotIndex, ignore);
   if (!recovered.ok) return recovered;
   const recovery = recovered.value;
   const loss = lossOf(recovery, snapshotIndex);
+  if (files.value.readable.length === 0 && recovery.findings.length === 0) return noSegment();
   const verdict = loss !== undefined ? 3 : recovery.findings.length > 0 ? 2 : 0;
-  const { clusterId, serverId } = owner;
+  const { clusterId, serverId } = owner ?? { clusterId: "<unknown>", serverId: "<unknown>" };
   return ok({
     clusterId,
     serverId,

@@ -344,7 +344,11 @@ class LogRecovery {
     const headSequence = head?.sequence ?? 0;
     const isLost = active > headSequence || (head === undefined && this.#files.damaged.length > 0);
     if (!isLost) return;
-    this.#damage(active, 0, `${segmentName(active)} was being written and is missing or unreadable`);
+    const lost = active > 0 ? active : Math.max(...this.#files.damaged);
+    const message = this.#files.damaged.includes(lost)
+      ? `${describePlace(lost, 0)}: the header of the file is unreadable`
+      : `${segmentName(lost)} was being written and is missing`;
+    this.#damage(lost, 0, message);
     this.#isExtentUnknown = true;
   }
 

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { err, failureOf } from "#core/base";
 import { entryText } from "#core/fsm";
@@ -103,7 +103,7 @@ function payloadOf(isWanted: boolean, record: InspectedRecord): string | undefin
 }
 
 function verify(context: Context, disk: ReadOnlyDisk, folder: string): number {
-  const verified = verifyLog(disk, latestSnapshotIndex(folder), resolve(folder));
+  const verified = verifyLog(disk, latestSnapshotIndex(folder), resolve(folder), recordedIdentity(folder));
   if (!verified.ok) return fail(context, `${folder}: `, verified.failure);
   const summary = verified.value;
   const json = context.flags.bool("json");
@@ -128,6 +128,16 @@ function summaryText(folder: string, summary: InspectSummary): string {
     return `${join(folder, segmentName(sequence))}:${offset}: ${type}: ${message}`;
   });
   return [basics, ...findings].join("\n");
+}
+
+/** Returns the identity in the file beside the folder of the log. A copy of that folder alone has none. */
+function recordedIdentity(folder: string): { clusterId: string; serverId: string } | undefined {
+  try {
+    const { clusterId, serverId } = JSON.parse(readFileSync(join(folder, "../identity.json"), "utf8"));
+    return typeof clusterId === "string" && typeof serverId === "string" ? { clusterId, serverId } : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

@@ -68,6 +68,14 @@ describe("the only server of a region does not start with a log that lost entrie
     expect(await continueWithout(data)).toEqual(jobNames(8));
   });
 
+  test("if a byte in the header of the log file has changed", async () => {
+    const data = copyOfData("header");
+    const file = openSync(server.segmentOf(data), "r+");
+    writeSync(file, "X", 0);
+    closeSync(file);
+    expect(await continueWithout(data)).toEqual([]);
+  });
+
   test("if not even its first entry is left, and accepts that loss for only one start", async () => {
     const data = copyOfData("emptied");
     truncateSync(server.segmentOf(data), 651);
