@@ -70,7 +70,7 @@ export class AllocFiles {
   async stream(path: string, request: StreamRequest, signal: AbortSignal): Promise<Result<AsyncIterable<StreamFrame>>> {
     const opened = await openInside(this.#root, path);
     if (!opened.ok) return opened;
-    return ok(streamFile({ handle: opened.value, path: join(this.#root, path), name: path }, request, signal));
+    return ok(streamFile({ handle: opened.value, root: this.#root, name: path }, request, signal));
   }
 
   /** Reads the log of a task. A followed log need not exist yet: the stream waits for its first byte. */

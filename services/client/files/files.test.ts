@@ -1,9 +1,10 @@
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import fs, { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { execFileSync } from "node:child_process";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { AllocFiles, type StreamFrame } from "#client/files";
 import { RotatingLog } from "#client/log";
 
@@ -181,6 +182,21 @@ describe("logs", () => {
     symlinkSync(join(outside, "host"), join(root, "alloc/logs/main.stdout.0"));
     writeFileSync(join(root, "alloc/logs/main.stdout.1"), "0123456789abcdef");
     expect(await take(files.logs("main", "stdout", { ...once, offset: 12 }, never), 16)).toBe("cdef");
+  });
+
+  test("a folder of the host is neither listed nor watched if a task puts a link in the place of its logs", async () => {
+    writeFileSync(join(outside, "main.stdout.0"), "of the host");
+    rmSync(join(root, "alloc/logs"), { recursive: true });
+    symlinkSync(outside, join(root, "alloc/logs"));
+    const calls = [vi.spyOn(fs, "opendirSync"), vi.spyOn(fs, "watch")];
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      for (const call of calls) call.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const reading = files.logs("main", "stdout", { ...once, follow: true }, AbortSignal.timeout(300));
+    expect(await take(reading, 1)).toBe("");
+    for (const call of calls) expect(call).not.toHaveBeenCalled();
   });
 
   test("an offset of 0 from the end starts at the beginning of the newest log file", async () => {

@@ -1,5 +1,6 @@
-import { closeSync, constants, openSync } from "node:fs";
+import type { Pinned } from "#client/confined";
 import { watchFolder } from "#client/log";
+import { findInside } from "./open.ts";
 
 /**
  * The interval at which the folder is checked if it cannot be watched, because the system has no watches left or the
@@ -13,14 +14,20 @@ const PERIOD_MS = 50;
 /** Waits for changes in a folder, with a timeout that the caller chooses. */
 export class FolderWatch implements Disposable {
   readonly #watcher: Disposable | undefined;
-  #descriptor: number | undefined;
+  /** Its path still leads to the same folder when the watch is renewed, even if a task has put a link there. */
+  #folder: Pinned | undefined;
   #isBlind = false;
   #hasChanged = false;
   #wake: (() => void) | undefined;
 
-  constructor(folder: string) {
+  /** Watches `folder`, which is relative to the folder `root` of an allocation. */
+  constructor(root: string, folder: string) {
+    const found = findInside(root, folder, "open");
+    this.#isBlind = !found.ok;
+    if (!found.ok) return;
+    this.#folder = found.value;
     try {
-      this.#watcher = watchFolder(this.#pin(folder), {
+      this.#watcher = watchFolder(found.value.path, {
         eventsMax: EVENTS_MAX,
         periodMs: PERIOD_MS,
         changed: () => this.#changed(),
@@ -43,8 +50,8 @@ export class FolderWatch implements Disposable {
 
   [Symbol.dispose](): void {
     this.#watcher?.[Symbol.dispose]();
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
-    this.#descriptor = undefined;
+    this.#folder?.[Symbol.dispose]();
+    this.#folder = undefined;
     this.#changed();
   }
 
@@ -65,12 +72,5 @@ export class FolderWatch implements Disposable {
   #changed(): void {
     this.#hasChanged = true;
     this.#wake?.();
-  }
-
-  /** Returns a path that still leads to this folder when the watch is renewed, even if a task has put a link there. */
-  #pin(folder: string): string {
-    if (process.platform !== "linux") return folder;
-    this.#descriptor = openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY);
-    return `/proc/self/fd/${this.#descriptor}`;
   }
 }

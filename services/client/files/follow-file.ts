@@ -1,12 +1,13 @@
 import { stat } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { FolderWatch } from "./folder-watch.ts";
 import { heartbeat, HEARTBEAT_MS, readFrames, type StreamFrame, type StreamRequest } from "./frames.ts";
 
 export interface OpenFile {
   readonly handle: FileHandle;
-  readonly path: string;
+  /** The folder of the allocation. */
+  readonly root: string;
   /** The name of the file as the reader gave it. */
   readonly name: string;
 }
@@ -16,11 +17,11 @@ export interface OpenFile {
  * and reports when the file is truncated or deleted.
  */
 export async function* streamFile(
-  { handle, path, name }: OpenFile,
+  { handle, root, name }: OpenFile,
   request: StreamRequest,
   signal: AbortSignal,
 ): AsyncGenerator<StreamFrame> {
-  using watch = request.follow ? new FolderWatch(dirname(path)) : undefined;
+  using watch = request.follow ? new FolderWatch(root, dirname(name)) : undefined;
   try {
     const { size } = await handle.stat();
     let position = request.origin === "start" ? request.offset : Math.max(0, size - request.offset);
@@ -28,7 +29,7 @@ export async function* streamFile(
       position = yield* readFrames(handle, name, position);
       if (!watch || signal.aborted) return;
       await watch.next(HEARTBEAT_MS, signal);
-      const event = await changeOf(handle, path, position);
+      const event = await changeOf(handle, join(root, name), position);
       if (event === undefined) yield heartbeat();
       else yield { file: name, offset: position, fileEvent: event };
       if (event === "file deleted") return;

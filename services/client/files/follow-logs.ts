@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { slicesOf } from "#core/base";
 import { logFileName, logIndexes } from "#client/log";
 import { findInside, openInside, regularFileIn } from "./open.ts";
@@ -30,13 +29,12 @@ export async function* streamLogs(
   request: StreamRequest,
   signal: AbortSignal,
 ): AsyncGenerator<StreamFrame> {
-  const folder = join(place.root, LOG_FOLDER);
-  using watch = request.follow ? new FolderWatch(folder) : undefined;
+  using watch = request.follow ? new FolderWatch(place.root, LOG_FOLDER) : undefined;
   let position = await firstPosition(place, request, signal);
   while (!signal.aborted) {
     const next = position === undefined ? undefined : yield* readOne(place, position, watch, signal);
     if (next === undefined && watch === undefined) return;
-    position = next ?? { index: (await indexesOf(folder, place.prefix))[0] ?? 0, at: 0 };
+    position = next ?? { index: (await indexesOf(place))[0] ?? 0, at: 0 };
     if (next === undefined) yield* pause(watch, signal);
   }
 }
@@ -76,13 +74,16 @@ async function* pause(watch: FolderWatch | undefined, signal: AbortSignal): Asyn
   if (performance.now() - beganMs >= HEARTBEAT_MS / 2 && !signal.aborted) yield heartbeat();
 }
 
-async function indexesOf(folder: string, prefix: string): Promise<number[]> {
+async function indexesOf({ root, prefix }: LogPlace): Promise<number[]> {
   await ownTurn();
-  return logIndexes(folder, prefix);
+  const found = findInside(root, LOG_FOLDER, "stat");
+  if (!found.ok) return [];
+  using folder = found.value;
+  return logIndexes(folder.path, prefix);
 }
 
 async function nextAfter(place: LogPlace, index: number): Promise<Position | undefined> {
-  const next = (await indexesOf(join(place.root, LOG_FOLDER), place.prefix)).find((candidate) => candidate > index);
+  const next = (await indexesOf(place)).find((candidate) => candidate > index);
   return next === undefined ? undefined : { index: next, at: 0 };
 }
 
@@ -100,7 +101,7 @@ async function firstPosition(
   if (!found.ok) return undefined;
   using folder = found.value;
   const files: { readonly index: number; readonly size: number }[] = [];
-  for (const indexes of slicesOf(await indexesOf(folder.path, prefix), FILES_PER_TURN)) {
+  for (const indexes of slicesOf(await indexesOf({ root, prefix }), FILES_PER_TURN)) {
     await ownTurn();
     if (signal.aborted) return undefined;
     for (const index of indexes)
