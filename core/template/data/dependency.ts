@@ -62,6 +62,8 @@ export type Dependency = {
     }
   | { readonly kind: "variableList"; readonly prefix: string; readonly namespace: string; readonly region: string }
   | { readonly kind: "file"; readonly path: string }
+  /** One of the host's `unknownVariables`. It can be missing, but no source is ever asked for it. */
+  | { readonly kind: "environment" }
 );
 
 export type DependencyOf<K extends Dependency["kind"]> = Extract<Dependency, { readonly kind: K }>;

@@ -11,7 +11,7 @@ const declare = group("Environment and state", "local");
 const denied = group("Environment and state", "local", true);
 
 function environment(session: Session, name: Value): string {
-  return session.host.environment.get(text(name)) ?? "";
+  return session.variable(text(name)) ?? "";
 }
 
 const params = (...list: Param[]): readonly Param[] => list;
@@ -67,9 +67,12 @@ function executeTemplate(args: readonly Value[], session: Session): Value {
   return session.executeTemplate(text(name), args.length === 2 ? data : undefined);
 }
 
-function plugin([command, ...args]: readonly Value[], { host }: Session): Value {
+function plugin([command, ...args]: readonly Value[], session: Session): Value {
   const name = text(command);
-  const outcome = host.runPlugin(name, args as readonly string[]);
+  // The command inherits all variables.
+  const { environment: known, unknownVariables = [], runPlugin } = session.host;
+  for (const variable of [...unknownVariables, ...known.keys()]) session.variable(variable);
+  const outcome = runPlugin(name, args as readonly string[]);
   if (outcome.problem === undefined) return outcome.stdout.trim();
   return refuse(
     `exec ${JSON.stringify(name)}: ${outcome.problem}\n\nstdout:\n\n${outcome.stdout}\n\nstderr:\n\n${outcome.stderr}`,
@@ -143,7 +146,7 @@ export const localFunctions: readonly TemplateFunction[] = [
     "string; string",
     "string",
     "a variable of the task's environment, or the default if it is not set",
-    ([name, other], session) => session.host.environment.get(text(name)) ?? other,
+    ([name, other], session) => session.variable(text(name)) ?? other,
   ),
   declare(
     "scratch",

@@ -23,6 +23,8 @@ export interface Pass {
   /** The position in the source at which each missing dependency was first requested, in UTF-16 units. */
   readonly missingAt: ReadonlyMap<string, number>;
   readonly used: readonly Dependency[];
+  /** The names of the environment variables that were read. */
+  readonly variables?: readonly string[];
   readonly writes: readonly FileWrite[];
   /** The output of debugging functions such as `spew_dump`. */
   readonly printed: string;
@@ -40,7 +42,7 @@ export function render(template: ParsedTemplate, snapshot: Snapshot, options: Re
     queries: template.queries,
   });
   try {
-    const output = template.run(session);
+    const output = outputOf(template, session);
     if (session.failed !== undefined)
       return {
         ok: false,
@@ -50,9 +52,19 @@ export function render(template: ParsedTemplate, snapshot: Snapshot, options: Re
     const missing = Array.from(session.missing.values(), mark);
     const used = Array.from(session.used.values(), mark);
     const { missingAt, writes, printed, steps } = session;
-    return ok({ output: missing.length === 0 ? output : undefined, missing, missingAt, used, writes, printed, steps });
+    const read = { missing, missingAt, used, variables: [...session.variables] };
+    return ok({ output: missing.length === 0 ? output : undefined, ...read, writes, printed, steps });
   } catch (error) {
     return { ok: false, failure: redact(faultOf(error, template), secretsOf(session, snapshot), template.source) };
+  }
+}
+
+function outputOf(template: ParsedTemplate, session: Session): string | undefined {
+  try {
+    return template.run(session);
+  } catch (error) {
+    if (session.lacksVariable) return undefined;
+    throw error;
   }
 }
 

@@ -60,6 +60,8 @@ export interface Host {
   readonly random: Random;
   /** The environment variables of the task. */
   readonly environment: ReadonlyMap<string, string>;
+  /** The variables that the task has, but whose values the caller does not know. A template that reads one has to wait. */
+  readonly unknownVariables?: readonly string[] | undefined;
   readonly addresses: readonly NetworkAddress[];
   readonly variableScope?: VariableScope | undefined;
   /** Returns an error message if a template may not read this path, because it lies outside the task's folder. */

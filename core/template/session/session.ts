@@ -33,6 +33,8 @@ export class Session {
   readonly missing = new Map<string, Dependency>();
   /** The position in the source at which each missing dependency was first requested. */
   readonly missingAt = new Map<string, number>();
+  /** The names of the environment variables that the template has read, except those that are not set. */
+  readonly variables = new Set<string>();
   /** The position in the source of the function call that is running. */
   position = 0;
   readonly writes: FileWrite[] = [];
@@ -121,6 +123,18 @@ export class Session {
     this.#failed ??= { dependency, message: answer.message };
     this.wait(dependency);
     return undefined;
+  }
+
+  /** Returns a variable of the task's environment. The rendering ends at a variable whose value is unknown. */
+  variable(name: string): string | undefined {
+    if (this.host.environment.has(name)) this.variables.add(name);
+    if (!this.host.unknownVariables?.includes(name)) return this.host.environment.get(name);
+    this.wait({ kind: "environment", name: `env(${name})` });
+    throw new CallFault(`the value of ${name} is not known`);
+  }
+
+  get lacksVariable(): boolean {
+    return [...this.missing.values()].some(({ kind }) => kind === "environment");
   }
 
   /** Records a dependency as missing, so that the output of this rendering is not used. */

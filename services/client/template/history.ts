@@ -9,8 +9,8 @@ interface LastChange {
 /** The hashes of what a rendering was made from. */
 interface Origin {
   readonly inputs: string;
-  /** The Vault token, if the output contains it. It is not part of `inputs`, which must match those of version 0.1.0. */
-  readonly token?: string | undefined;
+  /** The variables of the task that were read. They are not part of `inputs`, which must match those of version 0.1.0. */
+  readonly variables?: string | undefined;
 }
 
 interface Mark extends Origin {

@@ -19,6 +19,7 @@ export interface RenderJob {
 export interface RenderSettings {
   readonly nowMs: number;
   readonly environment: Readonly<Record<string, string>>;
+  readonly unknownVariables?: readonly string[] | undefined;
   readonly addresses: readonly NetworkAddress[];
   readonly variableScope?: VariableScope | undefined;
   readonly failsOnMissingKey: boolean;

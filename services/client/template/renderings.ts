@@ -19,6 +19,9 @@ import { isNodeTrouble } from "./retries.ts";
 type Answers = ReadonlyMap<string, Answer>;
 export type Environment = Readonly<Record<string, string>>;
 
+/** Templates read the attributes of the node like variables, but a change of one does not make a file outdated. */
+const NODE_VALUE = /^(node|attr|meta)\./;
+
 /** Renders templates. `TemplateRenderer` implements this with a worker process. */
 export interface Renderer {
   render(text: TemplateText, answers: Answers, settings: RenderSettings): Promise<Result<Pass>>;
@@ -26,6 +29,7 @@ export interface Renderer {
 
 export interface RenderingOptions {
   readonly environment: Environment;
+  readonly unknownVariables?: readonly string[] | undefined;
   readonly earlier?: TemplateMarks | undefined;
   readonly isRunning?: boolean;
   readonly addresses: readonly NetworkAddress[];
@@ -49,6 +53,8 @@ export class Renderings {
   readonly #options: RenderingOptions;
   readonly #sandbox: Sandbox;
   readonly #used = new Map<string, readonly Dependency[]>();
+  /** The names of the task's variables that each template has read in its last complete rendering. */
+  readonly #variables = new Map<string, readonly string[]>();
   readonly #last = new Map<string, CompleteRendering>();
 
   constructor(options: RenderingOptions, sandbox: Sandbox) {
@@ -61,10 +67,12 @@ export class Renderings {
     return this.#last.get(id);
   }
 
-  /** Whether the files of a template are known to contain another Vault token than this environment. */
-  usesOtherToken({ id, block }: Item, environment: Environment): boolean {
-    const [rendered, current] = [this.history.marks[id]?.token, environment["VAULT_TOKEN"]];
-    return !block.once && rendered !== undefined && current !== undefined && rendered !== hashOf(current);
+  /** Whether the files of a template were rendered with other values of its variables, such as an earlier password. */
+  usesOtherVariables({ id, block }: Item, environment: Environment): boolean {
+    const [rendered, names] = [this.history.marks[id]?.variables, this.#variables.get(id)];
+    return (
+      !block.once && rendered !== undefined && names !== undefined && rendered !== variablesHash(names, environment)
+    );
   }
 
   /**
@@ -104,10 +112,11 @@ export class Renderings {
   }
 
   #renderOnce({ text, block }: Item, answers: Answers): Promise<Result<Pass>> {
-    const { renderer, clock, environment, addresses, variableScope, denied } = this.#options;
+    const { renderer, clock, environment, unknownVariables, addresses, variableScope, denied } = this.#options;
     return renderer.render(text, answers, {
       nowMs: clock.nowMs(),
       environment,
+      unknownVariables,
       addresses,
       variableScope,
       failsOnMissingKey: block.errMissingKey,
@@ -120,12 +129,15 @@ export class Renderings {
     const timeMs = this.#options.clock.nowMs();
     const inputs = hashOf([item.text.source, Array.from(answers.values(), encodeAnswer)]);
     const { environment, isRunning } = this.#options;
-    // The `change_mode` of the `vault` block decides what a new token means for a task that runs.
-    const mayKeep = this.history.hasInputs(item.id, inputs) && (isRunning || !this.usesOtherToken(item, environment));
+    const names = (pass.variables ?? []).filter((name) => !NODE_VALUE.test(name));
+    this.#variables.set(item.id, names);
+    // A task that runs still has its old variables. The block that a new value comes from decides whether it restarts.
+    const mayKeep =
+      this.history.hasInputs(item.id, inputs) && (isRunning || !this.usesOtherVariables(item, environment));
     const existing = mayKeep ? this.#readFile(item) : ok(undefined);
     if (!existing.ok) return existing;
     const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
-    const origin = { inputs, token: tokenHashIn(pass, environment) };
+    const origin = { inputs, variables: names.length > 0 ? variablesHash(names, environment) : undefined };
     const noted = this.history.note(item.id, origin, pass, existing.value, explain);
     const references = new Map(Array.from(answers, ([name, answer]) => [name, new WeakRef(answer)]));
     this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers: references });
@@ -147,11 +159,8 @@ export class Renderings {
   }
 }
 
-/** A rendering does not report which variables it has read, so its files are searched for the token. */
-function tokenHashIn({ output = "", writes }: Pass, environment: Environment): string | undefined {
-  const token = environment["VAULT_TOKEN"];
-  const texts = [output, ...writes.map(({ content }) => content)];
-  return token && texts.some((text) => text.includes(token)) ? hashOf(token) : undefined;
+function variablesHash(names: readonly string[], environment: Environment): string {
+  return hashOf(names.map((name) => [name, environment[name]]));
 }
 
 function answersTo(dependencies: readonly Dependency[], all: Answers): Answers {

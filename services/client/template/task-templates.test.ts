@@ -390,21 +390,24 @@ test("an event names the destination if one of several templates fails", async (
   ]);
 });
 
-test("a new Vault token reaches the files that contain it when the task starts, and not while it runs", async () => {
+test("a new value of a variable reaches the files that read it when the task starts, and not while it runs", async () => {
   const blocks = [
-    { embeddedTmpl: '{{ env "VAULT_TOKEN" }}', destPath: "local/token" },
-    { embeddedTmpl: "{{ sprig_randInt 0 1000000000 }} $VAULT_TOKEN", destPath: "local/random" },
+    { embeddedTmpl: '{{ env "WORD" | toUpper }}', destPath: "local/token" },
+    { embeddedTmpl: '{{ sprig_randInt 0 1000000000 }} {{ env "attr.load" }} $WORD', destPath: "local/random" },
   ];
-  const [old, environment] = [{ VAULT_TOKEN: "old" }, { VAULT_TOKEN: "new" }];
+  const [old, environment] = [
+    { WORD: "old", "attr.load": "1" },
+    { WORD: "new", "attr.load": "2" },
+  ];
   const first = await new Play({ environment: old }).start(...blocks);
   await first.next(1);
   const random = written("local/random");
   const resumed = await new Play({ environment, earlier: first.marks, isRunning: true }).start(...blocks);
-  expect([await resumed.next(1), written("local/token")]).toEqual([["ready {}"], "old"]);
+  expect([await resumed.next(1), written("local/token")]).toEqual([["ready {}"], "OLD"]);
   const restarted = await new Play({ environment, earlier: resumed.marks }).start(...blocks);
   await restarted.next(1);
-  expect([written("local/token"), written("local/random")]).toEqual(["new", random]);
-  const outdated = [first, resumed, restarted].map(({ templates }) => templates.usesOtherToken(environment));
+  expect([written("local/token"), written("local/random")]).toEqual(["NEW", random]);
+  const outdated = [first, resumed, restarted].map(({ templates }) => templates.usesOtherVariables(environment));
   expect(outdated).toEqual([true, true, false]);
 });
 

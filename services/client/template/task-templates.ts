@@ -52,6 +52,8 @@ export interface TemplatesOfTask extends OutputOptions {
   /** The folder that all tasks of the allocation share. */
   readonly sharedDirectory: string;
   readonly environment: Readonly<Record<string, string>>;
+  /** The variables of a running task whose values this agent does not know. Templates that read them keep their files. */
+  readonly unknownVariables?: readonly string[] | undefined;
   /** The secrets that the task has from elsewhere, such as its tokens. They are redacted from messages. */
   readonly secrets?: readonly string[];
   /** Whether the task sees its folders as `/local`, `/secrets` and `/alloc`. */
@@ -161,8 +163,8 @@ export class TaskTemplates {
   }
 
   /** Whether the templates must be prepared anew before the task starts with this environment. */
-  usesOtherToken(environment: Environment): boolean {
-    return [...this.#items.values()].some((item) => this.#renderings.usesOtherToken(item, environment));
+  usesOtherVariables(environment: Environment): boolean {
+    return [...this.#items.values()].some((item) => this.#renderings.usesOtherVariables(item, environment));
   }
 
   /** Returns the status without letting many requests block the agent. */

@@ -110,6 +110,7 @@ const origins: Readonly<Record<Dependency["kind"], Origin>> = {
   secretList: "vault",
   certificate: "vault",
   file: "own",
+  environment: "own",
   variable: "own",
   variableList: "own",
   nomadService: "own",

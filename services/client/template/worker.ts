@@ -39,11 +39,12 @@ function runPlugin(command: string, args: readonly string[], env: Readonly<Recor
   return { problem, stdout: done.stdout ?? "", stderr: done.stderr ?? "" };
 }
 
-function hostOf({ nowMs, environment, addresses, variableScope, sandbox }: RenderSettings): Host {
+function hostOf({ nowMs, environment, unknownVariables, addresses, variableScope, sandbox }: RenderSettings): Host {
   return {
     nowMs,
     random,
     environment: new Map(Object.entries(environment)),
+    unknownVariables,
     addresses,
     variableScope,
     refusePath: (path) => refusePath(sandbox, path),

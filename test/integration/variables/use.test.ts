@@ -227,6 +227,26 @@ test("a restarted client knows the tokens and secrets of a running task without 
   expect(job.read()).toBe("started\n");
 });
 
+test("a restarted client updates the templates of a running task whose secret is gone, except those that read it", async () => {
+  await Promise.all([put("gone", { word: "one" }), put("stays", { round: "1" })]);
+  const round = '{{ (nomadVar "stays").round }}';
+  const Templates = [
+    { EmbeddedTmpl: round, DestPath: "local/plain", ChangeMode: "noop" },
+    { EmbeddedTmpl: `${round} {{ mustEnv "WORD" }}`, DestPath: "local/secret", ChangeMode: "noop" },
+  ];
+  const job = await run("gone", "echo started; exec sleep 600", { ...secret("gone"), Templates });
+  await job.prints("started\n");
+  await node.kill();
+  await Promise.all([command("var", "purge", "gone"), put("stays", { round: "2" })]);
+  await startNode();
+  await job.prints("2", "main/local/plain");
+  await job.reports("Missing: env(WORD)");
+  expect(job.read("main/local/secret")).toBe("1 one");
+  await put("gone", { word: "two" });
+  await job.prints("2 two", "main/local/secret");
+  expect(job.read()).toBe("started\n");
+});
+
 // This test kills the server, so it must be the last one.
 test("a task restarts with its previous secret if no server answers, but not if the variable was deleted", async () => {
   await put("outage", { word: "one" });

@@ -15,6 +15,7 @@ import {
   killStrays,
   scriptJob,
   until,
+  WatchedJob,
 } from "#test/support";
 import { allocOf, idleScript, instances, passing, scriptCheck } from "./jobs.ts";
 
@@ -239,6 +240,27 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await passing(consul, "ghost", 0);
     const { ID } = await allocOf(agent, "steady");
     await until("a new login", async () => (await tokensOf(ID)).length === 1);
+  });
+
+  test("a template keeps the Consul token after a restart of the agent, and gets a new one at the task's restart", async () => {
+    const EmbeddedTmpl = '{{ key "round" }} {{ env "CONSUL_TOKEN" }}';
+    const task = { Consul: {}, Templates: [{ EmbeddedTmpl, DestPath: "local/out", ChangeMode: "noop" }] };
+    await consul.call("/kv/round", 1, "PUT");
+    const job = await WatchedJob.run(agent, join(folder, "data"), "templated", `echo up\n${idleScript(folder)}`, {
+      task,
+    });
+    await job.prints("up\n");
+    const token = () => job.read("main/secrets/consul_token");
+    const first = token();
+    await agent.kill();
+    await consul.call("/kv/round", 2, "PUT");
+    agent = await startAgent();
+    await job.prints("2 ", "main/local/out");
+    expect(job.read("main/local/out")).toBe(`2 ${first}`);
+    await revokeTokensOf("templated");
+    await until("a new login", () => token() !== first);
+    await agent.call(`/v1/client/allocation/${(await allocOf(agent, "templated")).ID}/restart`, {});
+    await job.prints(`2 ${token()}`, "main/local/out");
   });
 
   test("a restarted agent keeps the services that still run and removes those that have ended", async () => {

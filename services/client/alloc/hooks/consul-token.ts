@@ -33,6 +33,11 @@ export const consulToken: TaskHook = {
     const cluster = clusterOf(context);
     if (cluster.ok) followToken(context, cluster.value, () => undefined);
   },
+  recall(context) {
+    const cluster = clusterOf(context);
+    const secret = cluster.ok ? cluster.value.logins.request(workloadOf(context)).login?.secret : undefined;
+    return secret ? variablesFor(secret.reveal("task")) : {};
+  },
 };
 
 export function nativeServiceOf({ group, task }: TaskInJob): Service | undefined {
@@ -46,13 +51,17 @@ function clusterOf(context: TaskContext): Result<ConsulCluster> {
   );
 }
 
-/** Writes the token into the task's folder after every login. */
-function followToken(context: TaskContext, cluster: ConsulCluster, written: (result: HookResult) => void): void {
+function workloadOf(context: TaskContext) {
   const native = nativeServiceOf(context);
   const owner = native
     ? { task: "", service: connectFrom(context).text(native.name) }
     : { task: context.task.name, service: "" };
-  const workload = { allocId: context.allocation.id, ...owner };
+  return { allocId: context.allocation.id, ...owner };
+}
+
+/** Writes the token into the task's folder after every login. */
+function followToken(context: TaskContext, cluster: ConsulCluster, written: (result: HookResult) => void): void {
+  const workload = workloadOf(context);
   let accessorId: string | undefined;
   let isAnnounced = false;
   const look = (): void => {
@@ -73,5 +82,9 @@ function followToken(context: TaskContext, cluster: ConsulCluster, written: (res
 function provideToken(context: TaskContext, secret: Secret): Result<Additions> {
   const token = secret.reveal("task");
   const written = writeToken(context, join(context.taskPlaces.secrets, "consul_token"), token);
-  return written.ok ? ok({ env: { CONSUL_TOKEN: token, CONSUL_HTTP_TOKEN: token } }) : written;
+  return written.ok ? ok(variablesFor(token)) : written;
+}
+
+function variablesFor(token: string): Additions {
+  return { env: { CONSUL_TOKEN: token, CONSUL_HTTP_TOKEN: token } };
 }

@@ -93,6 +93,11 @@ export interface Hook<Subject, Context, State> {
   readonly undoneAt?: "end" | "removal";
   /** Whether the hook also runs for a task that this agent has taken over, because later hooks need its additions to resume. */
   readonly runsAtTakeover?: boolean;
+  /**
+   * Whether later hooks resume without this one if it fails at a takeover or has to wait. They resume again once it has
+   * succeeded.
+   */
+  readonly isOptionalAtTakeover?: boolean;
   isNeeded(subject: Subject, environment: AllocEnvironment): boolean;
   run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
   /**
@@ -100,8 +105,8 @@ export interface Hook<Subject, Context, State> {
    * again.
    */
   isIntact?(state: State): boolean;
-  /** Rebuilds the additions of an `every-start` hook from its saved state when this agent takes over a task. */
-  recall?(context: Context, state: State): Additions;
+  /** Rebuilds the additions of an `every-start` hook when this agent takes over a task. */
+  recall?(context: Context, state: State | undefined): Additions;
   /** Continues the hook's work for a running task that this agent has taken over. Only task hooks are resumed. */
   resume?(context: Context, memory: HookMemory<State>): void;
   /**

@@ -86,7 +86,7 @@ export class HookRunner {
     const key = { hook: hook.name, task: context.task.name };
     const memory = this.memory(key);
     hook.resume?.(context, memory);
-    if (hook.recall && memory.state !== undefined) this.#unstored.set(textOf(key), hook.recall(context, memory.state));
+    if (hook.recall) this.#unstored.set(textOf(key), hook.recall(context, memory.state));
   }
 
   /** Whether something has to be undone when the tasks have ended. */

@@ -28,7 +28,7 @@ export const identities: TaskHook<readonly StoredToken[]> = {
     for (const identity of all) identity.keepRenewing();
     return ok({ env });
   },
-  recall({ task }, stored) {
+  recall({ task }, stored = []) {
     const env: Record<string, string> = {};
     for (const block of shownIdentities(task)) {
       const token = stored.find(({ name }) => name === block.name)?.token;

@@ -22,6 +22,7 @@ export const secrets: TaskHook<StartedLeases> = {
   name: "secrets",
   repeats: "every-start",
   runsAtTakeover: true,
+  isOptionalAtTakeover: true,
   isNeeded: ({ task }) => (task.secrets ?? []).length > 0,
   async run(context, memory) {
     const blocks = context.task.secrets ?? [];

@@ -1,7 +1,9 @@
 import { failureOf, ok, type Result } from "#core/base";
+import type { Task } from "#core/model";
 import { type EventDraft, events } from "#core/runner";
 import { interpolate, type Scope } from "#client/task";
 import type { TaskAccess, TaskTemplates, TemplateMarks, TemplateObserver } from "#client/template";
+import { scopeOf } from "../launch.ts";
 import type { HookMemory, HookResult, TaskContext, TaskHook } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
 import { ABORTED } from "./hook-runner.ts";
@@ -21,8 +23,8 @@ export const templates: TaskHook<TemplateMarks> = {
   run(context, memory) {
     const rendersAgain = (context.task.restartPolicy ?? context.group.restartPolicy)?.renderTemplates === true;
     const session = sessions.get(context.signal);
-    // A session keeps the environment that it was opened with, in which the Vault token may have been revoked since.
-    const isOutdated = session?.active?.usesOtherToken(context.scope().env);
+    // A session keeps the environment that it was opened with, in which a token or a password may have been replaced since.
+    const isOutdated = session?.lacksVariables || session?.active?.usesOtherVariables(context.scope().env);
     if (session?.isReady && !rendersAgain && !isOutdated) return session.forNextStart();
     return replaceSession(context, memory).open(rendersAgain ? undefined : memory.state, false);
   },
@@ -61,6 +63,34 @@ function accessOf(context: TaskContext): TaskAccess {
   };
 }
 
+/**
+ * Returns the scope of a task that this agent has taken over. The values of `secret` blocks are not stored, so variables
+ * that refer to them are unknown if the secret is unavailable now, or no longer has that item.
+ */
+function knownScope(context: TaskContext): { scope: Scope; unknownVariables: string[] } {
+  const { task, environment, added } = context;
+  if ((task.secrets ?? []).length === 0) return { scope: context.scope(), unknownVariables: [] };
+  const secrets = added.secrets ?? new Map();
+  const scopeWith = (env: Task["env"]) =>
+    scopeOf({ ...context, task: { ...task, env } }, environment, { ...added, secrets });
+  const bare = scopeWith(null);
+  const variables = Object.entries(task.env ?? {});
+  const unknown = new Set(variables.filter(([, value]) => !resolves(value, bare)));
+  return {
+    scope: scopeWith(Object.fromEntries(variables.filter((variable) => !unknown.has(variable)))),
+    unknownVariables: Array.from(unknown, ([name]) => interpolate(name, bare)),
+  };
+}
+
+function resolves(text: string, scope: Scope): boolean {
+  try {
+    interpolate(text, scope);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Returns the secrets that a template can reach through `env`. */
 function secretsOf({ env, secrets }: Scope): string[] {
   const tokens = Object.entries(env).filter(([name]) => /^(NOMAD|DROVER|VAULT|CONSUL(_HTTP)?)_TOKEN/.test(name));
@@ -72,6 +102,8 @@ function secretsOf({ env, secrets }: Scope): string[] {
 
 /** Runs the templates of one task, and turns their changes and failures into events, signals and restarts. */
 class TemplateSession {
+  /** Whether the session was opened without the values of some variables. */
+  lacksVariables = false;
   readonly #context: TaskContext;
   readonly #memory: HookMemory<TemplateMarks>;
   readonly #changes: TemplateChanges;
@@ -123,7 +155,10 @@ class TemplateSession {
 
   async #prepare(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<Result<TaskTemplates>> {
     const context = this.#context;
-    const scope = context.scope();
+    const { scope, unknownVariables } = isRunning
+      ? knownScope(context)
+      : { scope: context.scope(), unknownVariables: [] };
+    this.lacksVariables = unknownVariables.length > 0;
     // This is built during the task's turn, because all tasks that wait for the template engine continue at once.
     const environment = { ...scope.node, ...scope.env };
     return (await context.environment.templates()).prepare(accessOf(context), {
@@ -137,6 +172,7 @@ class TemplateSession {
       isIsolated: context.driver.capabilities.filesystem !== "none",
       owner: context.owner(),
       environment,
+      unknownVariables,
       secrets: secretsOf(scope),
       earlier,
       isRunning,
