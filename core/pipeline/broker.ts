@@ -1,6 +1,7 @@
 import { assert, Heap } from "#core/base";
 import type { Evaluation } from "#core/model";
 import { rowKey } from "#core/store";
+import { ReadyEvaluations, type Waiting } from "./ready-evaluations.ts";
 
 /** The time that a worker has to finish an evaluation before the broker takes it back. */
 const NACK_TIMEOUT_MS = 60_000;
@@ -23,25 +24,19 @@ interface Outstanding extends Delivery {
   readonly deliveries: number;
 }
 
-interface Waiting {
-  readonly evaluation: Evaluation;
-  readonly deliveries: number;
-  readonly readyAtMs: number;
-}
-
 /** The result of `tick`. `exhausted` lists the evaluations that workers have failed to finish too many times. */
 export interface BrokerTick {
   readonly exhausted: readonly Evaluation[];
 }
 
 /**
- * Hands evaluations to workers, by priority and then by age. Only one evaluation of a job is with a worker at a time.
+ * Hands evaluations to workers, in the order of `ReadyEvaluations`. Only one evaluation of a job is with a worker at a time.
  * When it is finished, the newest of the job's waiting evaluations goes next, and the others are cancelled. A worker
  * must acknowledge an evaluation in time; otherwise the broker hands it out again, at most three times in total.
  */
 export class Broker {
   readonly #newToken: () => string;
-  readonly #ready = new Map<string, Heap<Waiting>>();
+  readonly #ready = new ReadyEvaluations();
   readonly #delayed = new Heap<Waiting>((left, right) => left.readyAtMs < right.readyAtMs);
   readonly #outstanding = new Map<string, Outstanding>();
   readonly #busyJobs = new Map<string, string>();
@@ -60,9 +55,7 @@ export class Broker {
 
   /** The number of evaluations that a worker could take now. */
   get readyCount(): number {
-    let count = 0;
-    for (const heap of this.#ready.values()) count += heap.size;
-    return count;
+    return this.#ready.size;
   }
 
   /** Adds an evaluation, which will not be handed out before `delayMs` have passed. */
@@ -85,14 +78,7 @@ export class Broker {
 
   /** Hands out the next evaluation of one of `types`, or returns undefined if there is none. */
   dequeue(types: readonly string[], nowMs: number): Delivery | undefined {
-    let best: Heap<Waiting> | undefined;
-    for (const type of types) {
-      const heap = this.#ready.get(type);
-      const first = heap?.peek();
-      const leader = best?.peek();
-      if (heap && first && (!leader || isBefore(first, leader))) best = heap;
-    }
-    const waiting = best?.pop();
+    const waiting = this.#ready.take(types, nowMs);
     if (!waiting) return undefined;
     const { evaluation } = waiting;
     const token = this.#newToken();
@@ -108,9 +94,9 @@ export class Broker {
 
   ack(evalId: string, token: string): boolean {
     if (!this.holds(evalId, token)) return false;
-    const { evaluation } = this.#outstanding.get(evalId) as Outstanding;
+    const { evaluation, deadlineMs } = this.#outstanding.get(evalId) as Outstanding;
     this.#forget(evaluation);
-    this.#releaseJob(evaluation);
+    this.#releaseJob(evaluation, deadlineMs - NACK_TIMEOUT_MS);
     return true;
   }
 
@@ -127,6 +113,13 @@ export class Broker {
     return true;
   }
 
+  /** Takes back an evaluation that was just handed out, without counting that as an attempt. */
+  postpone({ evaluation }: Delivery, readyAtMs: number): void {
+    const { deliveries } = this.#outstanding.get(evaluation.id) as Outstanding;
+    this.#outstanding.delete(evaluation.id);
+    this.#delayed.push({ evaluation, deliveries: deliveries - 1, readyAtMs });
+  }
+
   /**
    * Makes delayed evaluations available when their time has come, and takes back those that workers have held for too
    * long.
@@ -140,7 +133,7 @@ export class Broker {
       if (!this.#known.has(next.evaluation.id)) continue;
       if (next.deliveries > REQUEUE_DELAYS_MS.length) {
         this.#forget(next.evaluation);
-        this.#releaseJob(next.evaluation);
+        this.#releaseJob(next.evaluation, nowMs);
         exhausted.push(next.evaluation);
       } else this.#makeReady(next);
     }
@@ -171,18 +164,16 @@ export class Broker {
       return;
     }
     if (evaluation.jobId !== "") this.#busyJobs.set(jobKey(evaluation), evaluation.id);
-    const heap = this.#ready.get(evaluation.type) ?? new Heap(isBefore);
-    heap.push(waiting);
-    this.#ready.set(evaluation.type, heap);
+    this.#ready.add(waiting);
   }
 
-  #releaseJob(evaluation: Evaluation): void {
+  #releaseJob(evaluation: Evaluation, readyAtMs: number): void {
     const key = jobKey(evaluation);
     if (this.#busyJobs.get(key) !== evaluation.id) return;
     this.#busyJobs.delete(key);
     const [next] = this.#keepNewest(this.#pendingOfJob.get(key) ?? [], 1);
     this.#pendingOfJob.delete(key);
-    if (next) this.#makeReady({ evaluation: next, deliveries: 0, readyAtMs: 0 });
+    if (next) this.#makeReady({ evaluation: next, deliveries: 0, readyAtMs });
   }
 
   /** Returns the newest evaluations of a job, and cancels the others. */
@@ -201,11 +192,6 @@ export class Broker {
     assert(this.#known.delete(evaluation.id), () => `broker: evaluation ${evaluation.id} is not known`);
     this.#outstanding.delete(evaluation.id);
   }
-}
-
-function isBefore(left: Waiting, right: Waiting): boolean {
-  const [a, b] = [left.evaluation, right.evaluation];
-  return a.priority !== b.priority ? a.priority > b.priority : a.createIndex < b.createIndex;
 }
 
 function jobKey(evaluation: Pick<Evaluation, "namespace" | "jobId">): string {

@@ -43,6 +43,19 @@ describe("the broker", () => {
     expect(ids).toEqual(["old", "young", "low", undefined]);
   });
 
+  test("gives a namespace some turns once its evaluations have waited behind the higher priorities of another", () => {
+    const queue = broker();
+    for (let at = 0; at < 12; at++) queue.enqueue(evaluation(`busy-${at}`, { namespace: "busy", priority: 100 }), 0);
+    for (const id of ["a", "b"]) queue.enqueue(evaluation(id, { namespace: "shop" }), 0);
+    const shopTurns = (count: number, nowMs: number) =>
+      Array.from({ length: count }, () => queue.dequeue(TYPES, nowMs)).filter(
+        (each) => each?.evaluation.namespace === "shop",
+      );
+    expect(shopTurns(4, 1000)).toHaveLength(0);
+    expect(shopTurns(8, 2000)).toHaveLength(2);
+    expect([queue.readyCount, shopTurns(3, 2000).length, queue.readyCount]).toEqual([2, 0, 0]);
+  });
+
   test("hands out one evaluation of a job at a time, and cancels all waiting ones but the newest", () => {
     const queue = broker();
     queue.enqueue(evaluation("first", { jobId: "web" }), 0);
