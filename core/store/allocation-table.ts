@@ -20,6 +20,7 @@ import { hostPorts, type Usage, withCores, withDevices, withVolumes } from "./us
 import { placementOf } from "./placement-batch.ts";
 import { rowKey } from "./row-table.ts";
 import { SharedValues } from "./shared-values.ts";
+import { Sums } from "./storage-sizes.ts";
 import { UuidIndex, type UuidWords } from "./uuid-index.ts";
 
 /**
@@ -93,6 +94,8 @@ const ID_BATCH_ROWS = 131_072;
 const CREATION_BATCH_ROWS = 16_384;
 /** Neighbouring rows mostly agree in these columns, and a restore then counts them together. */
 const ALIKE_COLUMNS = ["metric", "version", "evaluation", "deployment", "desired", "client"] as const;
+/** The memory of a row in the columns and indexes. */
+const ROW_BYTES = 200;
 
 /**
  * The allocations, stored as columns of numbers. Code that makes decisions reads these columns by slot. A whole
@@ -111,6 +114,8 @@ export class AllocationTable {
   readonly versions = new SharedValues<GroupVersion>();
   readonly jobs = new SharedValues<JobCounts>();
   readonly jobSizes = new JobSizes();
+  /** The estimated memory of the allocations that are no longer live, by namespace. */
+  readonly endedBytes = new Sums();
   readonly evaluations = new SharedValues<string>();
   readonly deployments = new SharedValues<string>();
   readonly metrics = new SharedValues<SharedMetric>();
@@ -331,6 +336,8 @@ export class AllocationTable {
   /** Replaces one of the variable-length parts of a row. */
   setPart(part: "control" | "details" | "services", slot: number, bytes: Uint8Array): void {
     const column = this.columns[part];
+    const growth = bytes.length - this.bytes.sizeOf(column.get(slot));
+    if (!this.isLiveAt(slot)) this.endedBytes.add(this.jobAt(slot).namespace, growth);
     this.bytes.free(column.get(slot));
     column.set(slot, this.bytes.put(bytes));
   }
@@ -403,10 +410,21 @@ export class AllocationTable {
     this.#byEvaluation.remove(this.columns.evaluation.get(slot), slot);
   }
 
+  /** Counts `change` rows from `slot` on, which must be alike. A change of -1 takes back the count of one row. */
   #count(slot: number, change: number): void {
     const { jobCounts, counts } = this.versionAt(slot);
     jobCounts.countAllocation(counts, this.columns.desired.get(slot), this.columns.client.get(slot), change);
     assert(jobCounts.allocations >= 0, "a job has no negative number of allocations");
+    if (this.isLiveAt(slot)) return;
+    let bytes = 0;
+    for (let row = slot; row < slot + Math.abs(change); row++) bytes += this.#bytesAt(row);
+    this.endedBytes.add(this.jobAt(slot).namespace, Math.sign(change) * bytes);
+  }
+
+  #bytesAt(slot: number): number {
+    const { own, control, details, services } = this.columns;
+    const sizeIn = (column: Column): number => this.bytes.sizeOf(column.get(slot));
+    return ROW_BYTES + sizeIn(own) + sizeIn(control) + sizeIn(details) + sizeIn(services);
   }
 }
 

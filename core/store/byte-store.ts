@@ -41,6 +41,12 @@ export class FrozenBytes {
     return record;
   }
 
+  /** Returns the length of a record as `get` would return it. */
+  sizeOf(address: number): number {
+    if (address === 0) return 0;
+    return this.lengthOf(this.kindOf(address) === PATCH ? this.linkOf(address) : address);
+  }
+
   /** Returns the address of the base that a record shares with others, or 0 if it stands alone. */
   baseOf(address: number): number {
     const kind = address === 0 ? WHOLE : this.kindOf(address);

@@ -19,6 +19,7 @@ export { type ChangeSet, type TableName } from "./change.ts";
 export { freeze, type FrozenStore } from "./frozen-store.ts";
 export type { JobCounts } from "./job-counts.ts";
 export type { JobScalingPolicy } from "./job-indexes.ts";
+export { awaitsCollection } from "./ended-work.ts";
 export { jobBytes } from "./job-sizes.ts";
 export { groupOf, type GroupVersion } from "./group-version.ts";
 export {

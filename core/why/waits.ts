@@ -12,6 +12,7 @@ import {
 import { empty } from "#core/schema";
 import {
   absenceEndMs,
+  awaitsCollection,
   dueLaunchMs,
   isBroken,
   isLaunchEnding,
@@ -71,6 +72,14 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
 }
 
 export function fullNamespaceWaitOf(store: Store, job: Job, bytesMax: number | undefined): JobWait | undefined {
+  if (job.status !== "dead" && awaitsCollection(store, job, bytesMax))
+    return empty(JobWait, {
+      kind: "namespace-memory",
+      message:
+        "The job is not scheduled, because the ended allocations of its namespace use too much of the servers' memory.",
+      remedy:
+        "Stop or purge the jobs that have many of them, and wait for garbage collection or run `drover system gc`.",
+    });
   const refusal = isScheduled(job) ? store.jobSizes.refusal(job.namespace, "job", bytesMax) : undefined;
   if (!refusal || refusal.ok) return undefined;
   const message = `The job is not launched, because ${refusal.failure.message}.`;
