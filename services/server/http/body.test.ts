@@ -71,18 +71,22 @@ describe("the body of a request", () => {
     expect(await read).toMatchObject({ status: 408, text: "the body of this request did not arrive within 30 s" });
   });
 
-  it("is accepted if it arrives in one piece, even while slow bodies use all memory", async () => {
+  it("displaces a larger one while slow bodies use all memory, and needs no room if it arrives in one piece", async () => {
     const bodies = new Bodies(new HeldTimers());
-    const slow = Array.from({ length: 16 }, () => bodyOf());
-    for (const [at, body] of slow.entries()) {
-      body.write(Buffer.alloc(8 * MIB));
-      void bodies.read(body, `caller ${at}`, 8 * MIB);
-    }
-    const [partial, whole] = [bodyOf(10), bodyOf(5)];
-    partial.write("hello");
-    whole.end("hello");
-    expect(await bodies.read(partial, "a", 10)).toMatchObject({ status: 429 });
-    expect(await bodies.read(whole, "a", 10)).toHaveLength(5);
+    const begin = (caller: string, bytes: number) => {
+      const body = bodyOf();
+      body.write(Buffer.alloc(bytes));
+      return { body, read: bodies.read(body, caller, 8 * MIB) };
+    };
+    const slow = Array.from({ length: 16 }, (_, at) => begin(`caller ${at}`, 8 * MIB));
+    expect(await begin("as large", 8 * MIB).read).toMatchObject({ status: 429 });
+    const whole = bodyOf(8 * MIB);
+    whole.end(Buffer.alloc(8 * MIB));
+    expect(await bodies.read(whole, "whole", 8 * MIB)).toHaveLength(8 * MIB);
+    const small = begin("small", MIB);
+    expect(await slow[0]!.read).toMatchObject({ status: 429 });
+    for (const { body } of [small, ...slow]) body.end();
+    expect([await small.read, await slow[1]!.read].map((body) => (body as Buffer).length)).toEqual([MIB, 8 * MIB]);
   });
 
   it("is refused when its caller already uses too much memory for bodies", async () => {

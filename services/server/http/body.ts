@@ -17,6 +17,8 @@ export const NO_BODY = Buffer.alloc(0);
 export class Bodies {
   readonly #timers: Timers;
   readonly #quota = new CallerQuota(CALLER_BYTES_MAX, TOTAL_BYTES_MAX);
+  /** For each caller, the functions that refuse its incomplete bodies which use quota. */
+  readonly #incomplete = new Map<string, Set<() => void>>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -25,7 +27,7 @@ export class Bodies {
   /** Counts a complete body that has to wait. Returns the function that releases it, or the answer that refuses it. */
   hold(caller: string, length: number): (() => void) | Reply {
     const bytes = Math.max(0, length - BUFFERED_BYTES);
-    return this.#quota.take(caller, bytes) ? () => this.#quota.release(caller, bytes) : tooManyBodies();
+    return this.#take(caller, bytes) ? () => this.#quota.release(caller, bytes) : tooManyBodies();
   }
 
   /** Returns the complete body, or the answer that refuses it. The rest of a refused body is discarded. */
@@ -40,6 +42,7 @@ export class Bodies {
       const finish = (outcome: Buffer | Reply): void => {
         timeout.cancel();
         this.#quota.release(caller, bytes);
+        this.#forget(caller, evict);
         stream.off("data", take).off("end", end).off("close", broken).resume();
         resolve(outcome);
       };
@@ -48,10 +51,13 @@ export class Bodies {
         // The last chunk needs no quota, because it completes the body. A body that arrives in one chunk therefore gets
         // through even while slow ones use up the quota.
         if (bytes + chunk.length === declared) return body.append(chunk);
-        if (!this.#quota.take(caller, chunk.length)) return finish(tooManyBodies());
+        if (!this.#take(caller, chunk.length)) return evict();
+        if (bytes === 0)
+          this.#incomplete.set(caller, (this.#incomplete.get(caller) ?? new Set<() => void>()).add(evict));
         bytes += chunk.length;
         body.append(chunk);
       };
+      const evict = (): void => finish(tooManyBodies());
       const end = (): void => finish(body.content);
       const broken = (): void => finish(text("the body of this request ended too early", 400));
       const timeout = this.#timers.after(BODY_MS, () =>
@@ -59,6 +65,29 @@ export class Bodies {
       );
       stream.on("data", take).on("end", end).on("close", broken);
     });
+  }
+
+  /**
+   * Takes quota, if necessary from callers who hold more. Bodies are read before their tokens are checked, so strangers
+   * could otherwise use it all up with bodies that they never finish.
+   */
+  #take(caller: string, bytes: number): boolean {
+    const held = (each: string): number => this.#quota.held(each);
+    while (!this.#quota.take(caller, bytes)) {
+      const largest = [...this.#incomplete.keys()].reduce(
+        (one, other) => (held(other) > held(one) ? other : one),
+        caller,
+      );
+      const [evict] = held(largest) > held(caller) + bytes ? (this.#incomplete.get(largest) ?? []) : [];
+      if (!evict) return false;
+      evict();
+    }
+    return true;
+  }
+
+  #forget(caller: string, evict: () => void): void {
+    const own = this.#incomplete.get(caller);
+    if (own?.delete(evict) && own.size === 0) this.#incomplete.delete(caller);
   }
 }
 
