@@ -33,6 +33,11 @@ export const unknownCaller: Caller = {
   permissions: new Permissions(compileRules([])),
 };
 
+/** Names the callers that share a place in queues. It does not name a token, because signing in again yields a new one. */
+export function teamOf({ policyNames }: Caller): string {
+  return policyNames.toSorted().join();
+}
+
 /** Returns a denial. Nomad's clients rely on the exact message, so the reason goes into the hint. */
 export function permissionDenied(hint: string): Failure {
   return failure("denied", "Permission denied", { hint });

@@ -1,5 +1,5 @@
 /** Reads the rules of ACL policies and answers what a caller may do. docs/access-control.md describes the rules. */
-export { type Caller, lacking, permissionDenied, uncheckedCaller, unknownCaller } from "./caller.ts";
+export { type Caller, lacking, permissionDenied, teamOf, uncheckedCaller, unknownCaller } from "./caller.ts";
 export { Callers } from "./callers.ts";
 export type { NamespaceCapability, PoolCapability, RegionCapability, VariableCapability } from "./capabilities.ts";
 export { refuseJobContent } from "./job-access.ts";

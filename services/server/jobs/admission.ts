@@ -45,6 +45,8 @@ export interface AdmissionContext extends KnownClusters {
    * The namespace from the query or the body. Without one, the namespace of the job itself is used, and then `default`.
    */
   readonly namespace: string | undefined;
+  /** The result of `teamOf` for the caller. Teams take turns with the checks of large jobs. */
+  readonly team: string;
 }
 
 /** Looks up the names that a job may refer to. */

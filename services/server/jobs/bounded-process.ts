@@ -1,4 +1,4 @@
-import { builtEntry, err, failureOf, type Result, type TimerHandle, type Timers } from "#core/base";
+import { builtEntry, err, failureOf, FairQueue, type Result, type TimerHandle, type Timers } from "#core/base";
 import { type HeapLimits, type WorkerEnd, WorkerProcess } from "#integrations/worker-process";
 
 const START_MS = 10_000;
@@ -38,7 +38,7 @@ export class BoundedProcess<Request extends object, Answer> {
   readonly #work: ProcessWork<Answer>;
   readonly #limits: ProcessLimits;
   readonly #timers: Timers;
-  readonly #waiting: Task<Request, Answer>[] = [];
+  readonly #waiting = new FairQueue<Task<Request, Answer>>();
   #running: Task<Request, Answer> | undefined;
   #worker: WorkerProcess<Request, Answer> | undefined;
   #isReady = false;
@@ -54,16 +54,19 @@ export class BoundedProcess<Request extends object, Answer> {
 
   /**
    * Resolves with the answer, or with the result of `tooCostly` if the request exceeds a limit. Fails if the queue is
-   * full, the server is stopping, or the process crashes.
+   * full, the server is stopping, or the process crashes. Teams take turns, and a full queue makes room for a team with few
+   * requests at the expense of the one with the most.
    */
-  ask(request: Request): Promise<Result<Answer>> {
+  ask(request: Request, team: string): Promise<Result<Answer>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the server is stopping"));
-    if (this.#waiting.length >= this.#limits.waiting)
-      return Promise.resolve(
-        err("too_many", `${this.#limits.waiting} ${this.#work.waiting}`, { hint: "try again in a second" }),
-      );
+    if (this.#waiting.size >= this.#limits.waiting) {
+      const full = err("too_many", `${this.#limits.waiting} ${this.#work.waiting}`, { hint: "try again in a second" });
+      const evicted = this.#waiting.evictFor(team);
+      if (!evicted) return Promise.resolve(full);
+      evicted.done(full);
+    }
     return new Promise((done) => {
-      this.#waiting.push({ request, done });
+      this.#waiting.push(team, { request, done });
       this.#next();
     });
   }
@@ -71,8 +74,8 @@ export class BoundedProcess<Request extends object, Answer> {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#deadline?.cancel();
-    for (const { done } of [this.#running, ...this.#waiting.splice(0)].filter((task) => task !== undefined))
-      done(err("unavailable", "the server is stopping"));
+    for (let task = this.#running ?? this.#waiting.shift(); task; task = this.#waiting.shift())
+      task.done(err("unavailable", "the server is stopping"));
     this.#running = undefined;
     const worker = this.#worker;
     this.#worker = undefined;
@@ -81,7 +84,7 @@ export class BoundedProcess<Request extends object, Answer> {
 
   #next(): void {
     if (this.#running !== undefined) return;
-    if (this.#waiting.length === 0) return this.#rest();
+    if (this.#waiting.size === 0) return this.#rest();
     if (this.#worker === undefined) return this.#start();
     if (!this.#isReady) return;
     const task = this.#waiting.shift() as Task<Request, Answer>;
@@ -118,7 +121,7 @@ export class BoundedProcess<Request extends object, Answer> {
     const outcome = isOutOfMemory
       ? this.#work.tooCostly("memory")
       : err("internal", this.#work.broken, { cause: failureOf(new Error(reason)) });
-    // If the process failed before it got a request, the oldest waiting request gets the error.
+    // If the process failed before it got a request, the next waiting request gets the error.
     this.#running ??= this.#waiting.shift();
     this.#end(outcome);
   }

@@ -30,7 +30,7 @@ export class JobChecker {
   }
 
   async check(request: CheckRequest): Promise<Result<CheckedJob>> {
-    const answered = await this.#process.ask(request);
+    const answered = await this.#process.ask(request, request.context.team);
     return answered.ok ? answered.value : answered;
   }
 

@@ -53,7 +53,7 @@ export class JobComparer {
       pairs: pairs.map(([old, current]) => [old ? positions.get(old) : undefined, positions.get(current) ?? 0]),
       annotations,
     };
-    const answered = await this.#process.ask(request);
+    const answered = await this.#process.ask(request, pairs[0]?.[1].namespace ?? "");
     return answered.ok ? answered.value : answered;
   }
 

@@ -70,7 +70,7 @@ test("a request cannot make a job the child of another", async () => {
   const jobs = jobsOf(region);
   const posing = { ...minimalJob, ParentID: "cron", Dispatched: true, DispatchIdempotencyToken: "token" };
   const admit = async (sent: object) => {
-    const context = { region: "global", namespace: undefined };
+    const context = { region: "global", namespace: undefined, team: "" };
     const admitted = await jobs.admit(sent, context, JSON.stringify({ Job: sent }));
     return admitted.ok ? admitted.value.job : admitted.failure;
   };
@@ -90,7 +90,7 @@ test.each([
   onTestFinished(() => checks.mockRestore());
   const [sent, context] = [
     { ...minimalJob, ...fields },
-    { region: "global", namespace: undefined },
+    { region: "global", namespace: undefined, team: "" },
   ];
   const answer = await jobsOf(new ManualLeader()).validate(sent, context, JSON.stringify({ Job: sent }), submitter, []);
   expect(answer.ok && answer.value.error.slice(0, 100)).toContain("occurred");

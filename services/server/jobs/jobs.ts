@@ -127,8 +127,8 @@ export class Jobs {
   }
 
   /** Parses the text of a job in a separate process, with limits on time and memory. */
-  parse(request: ParseRequest): Promise<Result<ParseOutcome>> {
-    return this.#ports.parser.parse(request);
+  parse(request: ParseRequest, team: string): Promise<Result<ParseOutcome>> {
+    return this.#ports.parser.parse(request, team);
   }
 
   /** Applies defaults and checks a job. `sent` is the parsed JSON, and `body` is the text of the whole request. */

@@ -26,8 +26,8 @@ const fine = 'job "fine" {\n  group "g" {}\n}\n';
 // it exceeds a short time limit.
 const slow = hostileTexts["many tasks"] as string;
 
-async function answerOf(parser: JobParser, jobHcl: string): Promise<string> {
-  const outcome = await parser.parse({ jobHcl });
+async function answerOf(parser: JobParser, jobHcl: string, team = "web"): Promise<string> {
+  const outcome = await parser.parse({ jobHcl }, team);
   if (!outcome.ok) return outcome.failure.message;
   const { job, message } = outcome.value;
   return job === undefined ? message : `job ${(JSON.parse(job) as { readonly ID: string }).ID}`;
@@ -37,7 +37,7 @@ describe("a job file", () => {
   test("is parsed in a process, or refused with all problems as text and as data", async () => {
     const parser = parserWith();
     expect(await answerOf(parser, fine)).toBe("job fine");
-    const refused = await parser.parse({ jobHcl: 'job "x" {\n  grup "y" {}\n  prority = 1\n}\n' });
+    const refused = await parser.parse({ jobHcl: 'job "x" {\n  grup "y" {}\n  prority = 1\n}\n' }, "web");
     if (!refused.ok) throw new Error(refused.failure.message);
     expect(refused.value.message.split("\n")).toHaveLength(2);
     expect(JSON.parse(refused.value.diagnostics)).toMatchObject([
@@ -61,7 +61,7 @@ describe("a job file", () => {
     const after: Timers["after"] = (delayMs, run) =>
       timers.after(delayMs === timeMs && ++texts % 2 === 0 ? 20 : delayMs, run);
     const parser = parserWith({ timeMs }, { after });
-    await parser.parse({ jobHcl: "" });
+    await parser.parse({ jobHcl: "" }, "web");
     const answers = await Promise.all([slow, fine, slow].map((text) => answerOf(parser, text)));
     const tooSlow = "Failed to parse job: <nil>: File too costly; Reading this file takes longer than 1 s.";
     expect(answers).toEqual([tooSlow, "job fine", tooSlow]);
@@ -85,6 +85,21 @@ describe("a job file", () => {
     ]);
   });
 
+  test("of one team is neither refused nor left for last because another team has filled the queue", async () => {
+    const parser = parserWith({ waiting: 4 });
+    const order: string[] = [];
+    const ask = async (team: string) => {
+      const answer = await answerOf(parser, fine, team);
+      order.push(`${team}: ${answer}`);
+    };
+    await Promise.all(["busy", "busy", "busy", "busy", "shop"].map(ask));
+    expect(order.slice(0, 3)).toEqual([
+      "busy: 4 job files are waiting to be parsed",
+      "busy: job fine",
+      "shop: job fine",
+    ]);
+  });
+
   test("is refused if it is still queued when the server stops", async () => {
     const parser = parserWith();
     const answer = answerOf(parser, fine);
@@ -98,7 +113,7 @@ describe("a job file", () => {
     for (const [name, text] of Object.entries(hostileTexts)) {
       expect(await answerOf(parser, fine), name).toBe("job fine");
       const before = performance.now();
-      const outcome = await parser.parse({ jobHcl: text });
+      const outcome = await parser.parse({ jobHcl: text }, "web");
       expect(outcome.ok, name).toBe(true);
       // The bound covers the time limit, plus the time to terminate a process on a busy machine.
       expect(performance.now() - before, name).toBeLessThan(1500);

@@ -42,8 +42,8 @@ export class JobParser {
   /**
    * Resolves with the parsed job or its parse errors. Fails only if the process is overloaded, stopping or has crashed.
    */
-  parse(request: ParseRequest): Promise<Result<ParseOutcome>> {
-    return this.#process.ask(request);
+  parse(request: ParseRequest, team: string): Promise<Result<ParseOutcome>> {
+    return this.#process.ask(request, team);
   }
 
   close(): Promise<void> {

@@ -76,7 +76,8 @@ export class PolicyEvaluator {
   }
 
   async #ask(request: PolicyRequest): Promise<PolicyAnswer> {
-    const answered = await this.#process.ask(request);
+    const team = request.kind === "evaluate" ? request.change.namespace.name : "";
+    const answered = await this.#process.ask(request, team);
     return answered.ok ? answered.value : answered;
   }
 }

@@ -1,4 +1,12 @@
-import { type Caller, Callers, lacking, type NamespaceCapability, refuseJobContent, uncheckedCaller } from "#core/acl";
+import {
+  type Caller,
+  Callers,
+  lacking,
+  type NamespaceCapability,
+  refuseJobContent,
+  uncheckedCaller,
+  teamOf,
+} from "#core/acl";
 import { type Clock, err, type Failure, ok, type Result } from "#core/base";
 import type { JobWish, RegionCredential, VettedJob } from "#core/rollout";
 import type { Store } from "#core/store";
@@ -52,7 +60,8 @@ export class RegionalJobs {
     if (denial) return { ok: false, failure: denial };
     if (wish.job === "") return ok({ job: null, submission: null, warnings: [] });
     const sent = parseJson(wish.job);
-    const admitted = sent.ok ? await jobs.admit(sent.value, { region, namespace }, `{"Job":${wish.job}}`) : sent;
+    const context = { region, namespace, team: teamOf(caller) };
+    const admitted = sent.ok ? await jobs.admit(sent.value, context, `{"Job":${wish.job}}`) : sent;
     if (!admitted.ok) return admitted;
     const forbidden = refuseJobContent(caller, admitted.value.job);
     if (forbidden) return { ok: false, failure: forbidden };

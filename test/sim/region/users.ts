@@ -113,7 +113,9 @@ export class Users {
 
   #register(job: object): Handler {
     return async ({ services: { jobs } }) => {
-      const admitted = orThrow(await jobs.admit(job, { region: this.#region.name, namespace: "default" }, ""));
+      const admitted = orThrow(
+        await jobs.admit(job, { region: this.#region.name, namespace: "default", team: "" }, ""),
+      );
       return jobs.register({ ...plainRegistration, ...admitted });
     };
   }

@@ -1,3 +1,4 @@
+import { teamOf } from "#core/acl";
 import { queryBool } from "#core/api";
 import { err } from "#core/base";
 import { JobPlanResponse, JobValidateResponse } from "#core/model";
@@ -39,7 +40,7 @@ const parse = withFlags(
   async (request, ports, wantsDiagnostics) => {
     const body = decodeBody(ParseBody, request.body);
     if (!body.ok) return failed(body.failure);
-    const parsed = await ports.jobs.parse(body.value);
+    const parsed = await ports.jobs.parse(body.value, teamOf(request.caller));
     if (!parsed.ok) return failed(parsed.failure);
     const { job, message, advice, diagnostics } = parsed.value;
     if (wantsDiagnostics) {

@@ -1,4 +1,4 @@
-import { refuseJobContent } from "#core/acl";
+import { refuseJobContent, teamOf } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
 import type { Admission, AdmissionContext } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
@@ -58,7 +58,11 @@ export function nameSent(
  * region is forwarded before it gets here.
  */
 export function contextOf({ namespace }: SentJob, request: ApiRequest, ports: HttpPorts): AdmissionContext {
-  return { region: ports.region, namespace: request.namedNamespace ?? (namespace || undefined) };
+  return {
+    region: ports.region,
+    namespace: request.namedNamespace ?? (namespace || undefined),
+    team: teamOf(request.caller),
+  };
 }
 
 function textOf(job: object, name: string): string {
