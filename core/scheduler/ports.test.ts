@@ -121,3 +121,17 @@ test("a shared port stays taken until its last holder has ended", () => {
 test("reservations hold on every address of a node that has many", () => {
   expect(running(nodeWith(Array.from({ length: 200 }, () => "1-65535"))).fits("host")).toBe(false);
 });
+
+test("a static port is used once on each address of the preferred family, and not on the others", () => {
+  const addresses = ["10.0.0.1", "::1", "10.0.0.2"].map((address) =>
+    empty(NodeNetworkAddress, { alias: "default", address }),
+  );
+  const nodeResources = {
+    ...(sampleNode(1).nodeResources as NodeResources),
+    nodeNetworks: [empty(NodeNetworkResource, { addresses })],
+  };
+  const book = regionBook([sampleNode(1, { nodeResources })], [jobOf("web", {}, 3)]);
+  book.run();
+  const ports = book.slots().flatMap((slot) => book.store.allocations.usageAt(slot).ports);
+  expect(ports.map(({ hostIp }) => hostIp).sort()).toEqual(["10.0.0.1", "10.0.0.2"]);
+});

@@ -80,13 +80,17 @@ function mappingOf({ label, to, ignoreCollision }: Port, { hostIp, value }: Host
   return { label, value, to: to === -1 ? value : to, hostIp, ignoreCollision };
 }
 
-/** Finds an address on which a static port is free. The same port may be used once on each address of the node. */
+/**
+ * Finds an address on which a static port is free. The port may be used once on each address of the family that the node
+ * prefers. Otherwise, a second instance would get the IPv6 address of an ordinary machine, where no client looks for it.
+ */
 function findStatic(search: Search, port: Port, use: PortUse | undefined): HostPort | undefined {
   const name = hostNetworkOn(search.node, port.hostNetwork);
   const all = name === DEFAULT_HOST_NETWORK ? search.addresses.all : hostNetworkAddresses(search.node, name);
   // A port that is mapped into the group's own network may answer on all addresses of the node. It could not be mapped
   // again on a second address, so only the first address is tried.
-  const usable = use === "mapped" ? all.slice(0, 1) : all;
+  const usable =
+    use === "mapped" ? all.slice(0, 1) : all.filter((each) => each.includes(":") === all[0]?.includes(":"));
   return usable.map((hostIp) => ({ hostIp, value: port.value, use })).find((each) => isFree(search, each));
 }
 
