@@ -1,6 +1,8 @@
 import { writeSync } from "node:fs";
+import { isatty } from "node:tty";
 import { runCommand } from "./run.ts";
 import type { Command } from "./command.ts";
+import { forTerminal } from "./terminal-text.ts";
 
 /** The exit code that a shell reports for a program that SIGPIPE has ended. Node ignores that signal. */
 const EXIT_OUTPUT_CLOSED = 141;
@@ -46,7 +48,7 @@ function endAtSecondInterrupt(controller: AbortController): void {
 
 /** Writes synchronously, so that no output is lost when the process exits. If a pipe is full, the function waits. */
 function writeAll(descriptor: number, text: string | Uint8Array, onFailure: (error: Error) => void): void {
-  const bytes = typeof text === "string" ? Buffer.from(text) : text;
+  const bytes = typeof text === "string" ? Buffer.from(isatty(descriptor) ? forTerminal(text) : text) : text;
   for (let at = 0; at < bytes.length; ) {
     try {
       at += writeSync(descriptor, bytes, at);
