@@ -35,7 +35,7 @@ job "hello" {
           createServer((request, answer) => {
             console.log(request.method, request.url);
             answer.end(process.env.GREETING + " from " + process.env.NOMAD_ALLOC_NAME + "\n");
-          }).listen(port, () => console.log("listening on port " + port));
+          }).listen(port, process.env.NOMAD_IP_http, () => console.log("listening on port " + port));
         SCRIPT
         ]
       }
