@@ -7,7 +7,7 @@ import {
   type JobChange,
   type Requester,
 } from "#core/admission";
-import { err, ok, type Result } from "#core/base";
+import { BoundedQueues, err, ok, type Result } from "#core/base";
 import { listed } from "#core/jobspec";
 import { type AdmissionPolicy, type Job, Namespace } from "#core/model";
 import { empty } from "#core/schema";
@@ -43,7 +43,7 @@ interface Admitted {
 export class AdmissionPolicies {
   readonly #ports: Pick<StatePorts, "store" | "propose">;
   readonly #evaluator: PolicyEvaluator;
-  readonly #queues = new Map<string, { last: Promise<unknown>; length: number }>();
+  readonly #queues = new BoundedQueues(NAMESPACE_WAITING_MAX);
 
   constructor(ports: Pick<StatePorts, "store" | "propose">, evaluator: PolicyEvaluator) {
     this.#ports = ports;
@@ -108,19 +108,8 @@ export class AdmissionPolicies {
    * violate it, and one team could fill the queue of the process that all teams share.
    */
   async #inTurn<T>(namespace: string, work: () => Promise<Result<T>>): Promise<Result<T>> {
-    const queue = this.#queues.get(namespace) ?? { last: Promise.resolve(), length: 0 };
-    if (queue.length >= NAMESPACE_WAITING_MAX)
-      return err("too_many", `${queue.length} jobs of this namespace are waiting for admission policies`, {
-        hint: "try again in a second",
-      });
-    const done = queue.last.then(work, work);
-    queue.last = done;
-    queue.length += 1;
-    this.#queues.set(namespace, queue);
-    return done.finally(() => {
-      queue.length -= 1;
-      if (queue.length === 0) this.#queues.delete(namespace);
-    });
+    const message = `${NAMESPACE_WAITING_MAX} jobs of this namespace are waiting for admission policies`;
+    return this.#queues.run(namespace, work) ?? err("too_many", message, { hint: "try again in a second" });
   }
 }
 

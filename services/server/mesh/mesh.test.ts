@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { orThrow } from "#core/base";
 import type { Command } from "#core/fsm";
 import { NativeRegion } from "#test/models";
@@ -41,4 +41,15 @@ test("patterns in the log keep their effect, are cheap to apply, and do not prev
   expect(process.cpuUsage(before).user).toBeLessThan(500_000);
   expect(apply({ name: "meshIntentionChange", payload: change("b", 1, LARGE + LARGE) }).ok).toBe(false);
   expect((await mesh.changeIntention({ ...change("b", 0), json: '{"Action":"deny"}' })).ok).toBe(true);
+});
+
+test("a namespace with many changes has only one in the log at a time, and the others do not wait for them", async () => {
+  const region = new NativeRegion();
+  onTestFinished(() => region[Symbol.dispose]());
+  const entry = JSON.stringify({ Kind: "service-defaults", Name: "api" });
+  const apply = vi.spyOn(region.book.machine, "apply");
+  const flood = Array.from({ length: 100 }, () => region.mesh.putEntry("default", entry, null));
+  await region.mesh.putEntry("shop", entry, null);
+  expect(apply.mock.calls.length).toBeLessThan(5);
+  expect((await Promise.all(flood)).filter(({ ok }) => ok)).toHaveLength(64);
 });
