@@ -3,6 +3,7 @@ import { ok } from "#core/base";
 import { Allocation, AllocListStub, JobListStub, TaskEvent, TaskState } from "#core/model";
 import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
+import { sampleJob, sampleTask } from "#test/models";
 import { command } from "./restart.ts";
 
 interface Cluster {
@@ -112,4 +113,15 @@ test("the command fails if it had to leave out an allocation on a disconnected n
   expect(code).toBe(1);
   expect(restarts).toBe(1);
   expect(text).toContain('allocation "unknown": its node is disconnected');
+});
+
+test("-reschedule waits for the main tasks of a replacement, and not just for its prestart task", async () => {
+  const listed = empty(AllocListStub, { id: "a", desiredStatus: "run", clientStatus: "running" });
+  const known = { id: "a", nextAllocation: "b", job: sampleJob(), taskGroup: "web", desiredStatus: "run" } as const;
+  const codeWith = async (main: Partial<TaskState>) => {
+    const taskStates = { prepare: empty(TaskState, { state: "running" }), [sampleTask().name]: empty(TaskState, main) };
+    const read = () => empty(Allocation, { ...known, clientStatus: "running", taskStates });
+    return (await restart({ listed: [listed], read }, "reschedule")).code;
+  };
+  expect([await codeWith({ state: "pending" }), await codeWith({ state: "running", startedAtMs: 1 })]).toEqual([1, 0]);
 });

@@ -1,5 +1,13 @@
-import { err, ok, product, type Result, shortId } from "#core/base";
-import { Allocation, AllocListStub, type ClientStatus, failureText, lastFailure } from "#core/model";
+import { err, ok, ownMember, product, type Result, shortId } from "#core/base";
+import {
+  Allocation,
+  AllocListStub,
+  type ClientStatus,
+  failureText,
+  isTaskPaused,
+  lastFailure,
+  type Task,
+} from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, confirm, type Context, fail, failUsage, hint, untilAnswered } from "#cli/shell";
@@ -186,9 +194,16 @@ class Restart {
     const old = await this.#await(id, (alloc) => alloc.nextAllocation !== "" || hasFinished(alloc));
     if (!old.ok) return old;
     const { nextAllocation } = old.value;
-    if (nextAllocation !== "") return this.#await(nextAllocation, ({ clientStatus }) => clientStatus !== "pending");
+    if (nextAllocation !== "") return this.#awaitReplacement(nextAllocation);
     this.#say(`Allocation ${JSON.stringify(this.#show(id))} has finished its work, and is not replaced`);
     return old;
+  }
+
+  async #awaitReplacement(id: string): Promise<Result<Allocation>> {
+    const last = await this.#await(id, (alloc) => haveMainTasksStarted(alloc) || alloc.desiredStatus !== "run");
+    return last.ok && !haveMainTasksStarted(last.value)
+      ? this.#failed(id, "it was stopped before its tasks ran")
+      : last;
   }
 
   async #await(id: string, isDone: (alloc: Allocation) => boolean): Promise<Result<Allocation>> {
@@ -244,6 +259,21 @@ class Restart {
 /** Whether an allocation has completed before the request to stop it took effect. */
 function hasFinished({ desiredStatus, clientStatus }: Allocation): boolean {
   return desiredStatus === "run" && clientStatus === "complete";
+}
+
+/** An allocation counts as running as soon as a prestart task runs, so its status alone does not show this. */
+function haveMainTasksStarted({ job, taskGroup, clientStatus, taskStates }: Allocation): boolean {
+  const tasks = job?.taskGroups?.find(({ name }) => name === taskGroup)?.tasks ?? [];
+  const hasStarted = ({ name }: Task): boolean => {
+    const state = ownMember(taskStates ?? {}, name);
+    return (
+      state !== undefined &&
+      (isTaskPaused(state) || (state.state !== "pending" && state.startedAtMs !== null && !state.failed))
+    );
+  };
+  return (
+    ["running", "complete"].includes(clientStatus) && tasks.filter(({ lifecycle }) => !lifecycle).every(hasStarted)
+  );
 }
 
 /** Whether a task has been restarted, and is now running or has already exited. */
