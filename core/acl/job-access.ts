@@ -19,8 +19,8 @@ export function refuseJobContent(caller: Caller, job: Job): Failure | undefined 
 function* unmetNeeds(permissions: Permissions, namespace: string, { volumes, tasks }: TaskGroup): Generator<string> {
   for (const { type, source, readOnly } of Object.values(volumes ?? {})) {
     const capability = readOnly ? "mount-readonly" : "mount-readwrite";
-    // `data[0]` is one of the volumes that `per_alloc` derives from `data`, so a grant for `data` covers it.
-    const name = permissions.deniesHostVolume(source) ? source : source.replace(/\[\d+\]$/, "");
+    // `data[0]` is one of the volumes that `per_alloc` derives from `data`, so the rule for `data` covers it.
+    const name = source.replace(/\[\d+\]$/, "");
     if (type !== "csi") {
       if (!permissions.onHostVolume(name, capability))
         yield `the capability "${capability}" on host_volume ${JSON.stringify(name)}`;

@@ -141,10 +141,6 @@ export class Permissions {
     return this.isManagement || this.#grants.hostVolumes.get(volume).has(capability);
   }
 
-  deniesHostVolume(volume: string): boolean {
-    return this.#grants.hostVolumes.get(volume).has(DENY);
-  }
-
   #denies(namespace: string): boolean {
     return this.#grants.namespaces.get(namespace).has(DENY);
   }

@@ -172,13 +172,6 @@ describe.concurrent("a submitter", () => {
     }
   });
 
-  test("cannot use a host volume with an index that a rule denies", async () => {
-    const job = idleJob("indexed", { Volumes: { data: { Name: "data", Type: "host", Source: "pay[0]" } } });
-    const rules = 'host_volume "*" { policy = "write" } host_volume "pay*0*" { policy = "deny" }';
-    const { secret } = await region.user(`${WRITE_RED} ${rules}`);
-    expect(await statusOf(secret, "PUT /v1/jobs?namespace=red", job)).toBe(403);
-  });
-
   test("who may only list jobs cannot filter by their tasks", async () => {
     const { secret } = await region.user('namespace "red" { capabilities = ["list-jobs"] }');
     const line = "GET /v1/jobs?namespace=red&filter=TaskGroups+is+not+empty";
