@@ -41,7 +41,6 @@ export class ManualLeader {
   plans: "applied" | "held" | "refused" = "applied";
   /** The time for which the leader is told that its log has kept a write waiting. */
   writeWaitMs = 0;
-  jobBytesMax = Infinity;
   /** Checks a plan while the state is still the one from which it was made. */
   onPlan: (decision: Decision) => void = (decision) => soundPlan(this.store, decision);
   onPropose: (command: Command) => void = () => {};
@@ -60,10 +59,7 @@ export class ManualLeader {
     const workReady = (): void => this.#workers.forEach((worker) => worker.wake());
     const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
     const writeWaitMs = (): number => this.writeWaitMs;
-    this.leader = new Leader(
-      { ...common, workReady, writeWaitMs, nextTurn, witness, timers: clock, logger },
-      { ...options, jobBytesMax: () => this.jobBytesMax },
-    );
+    this.leader = new Leader({ ...common, workReady, writeWaitMs, nextTurn, witness, timers: clock, logger }, options);
     this.#applier = new PlanApplier({ ...common, logger, endUnderway: (id) => this.nodes.endUnderway(id) });
     const ports: WorkerPorts = {
       ...common,

@@ -69,9 +69,9 @@ function executeTemplate(args: readonly Value[], session: Session): Value {
 
 function plugin([command, ...args]: readonly Value[], session: Session): Value {
   const name = text(command);
-  // The command inherits all variables.
-  const { environment: known, unknownVariables = [], runPlugin } = session.host;
-  for (const variable of [...unknownVariables, ...known.keys()]) session.variable(variable);
+  const { unknownVariables = [], runPlugin } = session.host;
+  // The command inherits all variables, so it has to wait for the unknown ones.
+  for (const variable of unknownVariables) session.variable(variable);
   const outcome = runPlugin(name, args as readonly string[]);
   if (outcome.problem === undefined) return outcome.stdout.trim();
   return refuse(

@@ -9,6 +9,9 @@ import type { Limits } from "./limits.ts";
 
 /** The maximum number of dependencies of one template. The caller has to watch every one of them. */
 const DEPENDENCIES_MAX = 10_000;
+/** The limits for remembering variables that a template has read although they are not set. It can make up any number. */
+const UNSET_NAMES_MAX = 100;
+const UNSET_NAME_LENGTH_MAX = 256;
 
 /** A file that the template asks for with `writeToFile`. The caller writes it after the rendering has succeeded. */
 export interface FileWrite {
@@ -33,7 +36,7 @@ export class Session {
   readonly missing = new Map<string, Dependency>();
   /** The position in the source at which each missing dependency was first requested. */
   readonly missingAt = new Map<string, number>();
-  /** The names of the environment variables that the template has read, except those that are not set. */
+  /** The names of the environment variables that the template has read. */
   readonly variables = new Set<string>();
   /** The position in the source of the function call that is running. */
   position = 0;
@@ -127,7 +130,8 @@ export class Session {
 
   /** Returns a variable of the task's environment. The rendering ends at a variable whose value is unknown. */
   variable(name: string): string | undefined {
-    if (this.host.environment.has(name)) this.variables.add(name);
+    const isSmall = this.variables.size < UNSET_NAMES_MAX && name.length <= UNSET_NAME_LENGTH_MAX;
+    if (isSmall || this.host.environment.has(name)) this.variables.add(name);
     if (!this.host.unknownVariables?.includes(name)) return this.host.environment.get(name);
     this.wait({ kind: "environment", name: `env(${name})` });
     throw new CallFault(`the value of ${name} is not known`);

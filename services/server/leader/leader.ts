@@ -1,11 +1,8 @@
 import type { Result } from "#core/base";
 import type { Delivery } from "#core/pipeline";
-import { awaitsCollection, type ChangeSet } from "#core/store";
+import type { ChangeSet } from "#core/store";
 import { collectGarbage, forcedGarbageRules } from "./collect-garbage.ts";
 import { Duties, type LeaderOptions, type LeaderPorts } from "./duties.ts";
-
-/** The interval at which an evaluation is tried again while its job waits for garbage collection. */
-const COLLECTION_CHECK_MS = 10_000;
 
 /** Runs the duties of the leader while this server leads, and does nothing otherwise. */
 export class Leader {
@@ -45,18 +42,7 @@ export class Leader {
   dequeue(types: readonly string[]): Delivery | undefined {
     if (this.#ports.store().schedulerConfiguration?.pauseEvalBroker) return undefined;
     if (!this.#duties?.absenceDates.areValid()) return undefined;
-    const [{ broker }, nowMs] = [this.#duties, this.#ports.clock.monotonicMs()];
-    for (;;) {
-      const delivery = broker.dequeue(types, nowMs);
-      if (!delivery || !this.#awaitsCollection(delivery)) return delivery;
-      broker.postpone(delivery, nowMs + COLLECTION_CHECK_MS);
-    }
-  }
-
-  #awaitsCollection({ evaluation }: Delivery): boolean {
-    const store = this.#ports.store();
-    const job = store.job(evaluation.namespace, evaluation.jobId);
-    return job !== undefined && awaitsCollection(store, job, this.#options.jobBytesMax?.());
+    return this.#duties.broker.dequeue(types, this.#ports.clock.monotonicMs());
   }
 
   holds({ evaluation, token }: Delivery): boolean {

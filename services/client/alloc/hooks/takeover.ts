@@ -45,6 +45,7 @@ async function repeat(hook: TaskHook, { hooks, contextOf, isRunning }: Takeover)
   if (!repeated || !isRunning()) return false;
   if (repeated.ok) return true;
   const { message } = repeated.failure;
-  context.emit(events.hookMessage(`Templates and tokens of the task may not be updated until it restarts: ${message}`));
+  const affected = hook.isOptionalAtTakeover ? "Some templates" : "Templates and tokens";
+  context.emit(events.hookMessage(`${affected} of the task may not be updated until it restarts: ${message}`));
   return false;
 }
