@@ -57,6 +57,9 @@ export class ReadyEvaluations {
     const { namespace, type } = entry.waiting.evaluation;
     const own = this.#namespaces.get(namespace) as HeapsByType;
     for (const heaps of [this.#all, own]) dropTaken(heaps, type);
+    // Overdue entries never reach the top while higher priorities keep arriving.
+    const heap = this.#all.get(type);
+    if (heap && heap.size > 2 * this.#size) heap.removeWhere(({ isTaken }) => isTaken);
     if (own.size === 0) this.#namespaces.delete(namespace);
     return entry.waiting;
   }

@@ -54,19 +54,19 @@ export class BoundedProcess<Request extends object, Answer> {
 
   /**
    * Resolves with the answer, or with the result of `tooCostly` if the request exceeds a limit. Fails if the queue is
-   * full, the server is stopping, or the process crashes. Teams take turns, and a full queue makes room for a team with few
+   * full, the server is stopping, or the process crashes. Owners take turns, and a full queue makes room for an owner with few
    * requests at the expense of the one with the most.
    */
-  ask(request: Request, team: string): Promise<Result<Answer>> {
+  ask(request: Request, owner: string): Promise<Result<Answer>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the server is stopping"));
     if (this.#waiting.size >= this.#limits.waiting) {
       const full = err("too_many", `${this.#limits.waiting} ${this.#work.waiting}`, { hint: "try again in a second" });
-      const evicted = this.#waiting.evictFor(team);
+      const evicted = this.#waiting.evictFor(owner);
       if (!evicted) return Promise.resolve(full);
       evicted.done(full);
     }
     return new Promise((done) => {
-      this.#waiting.push(team, { request, done });
+      this.#waiting.push(owner, { request, done });
       this.#next();
     });
   }

@@ -76,8 +76,8 @@ export class PolicyEvaluator {
   }
 
   async #ask(request: PolicyRequest): Promise<PolicyAnswer> {
-    const team = request.kind === "evaluate" ? request.change.namespace.name : "";
-    const answered = await this.#process.ask(request, team);
+    const owner = request.kind === "evaluate" ? request.change.namespace.name : "";
+    const answered = await this.#process.ask(request, owner);
     return answered.ok ? answered.value : answered;
   }
 }
