@@ -1,5 +1,12 @@
 import { type Evaluation, isHeldByQuotaAlone } from "#core/model";
-import { type ChangeSet, type JobCounts, rowKey, type Store } from "#core/store";
+import {
+  type ChangeSet,
+  ENDED_ALLOCATIONS_REASON,
+  isHeldByEndedAllocations,
+  type JobCounts,
+  rowKey,
+  type Store,
+} from "#core/store";
 import { QuotaWaiters } from "./quota-waiters.ts";
 import { NewRoom, type RoomGain } from "./room.ts";
 
@@ -75,6 +82,13 @@ export class BlockedEvaluations {
     return woken.map(([, evaluation]) => evaluation);
   }
 
+  /** Removes and returns the evaluations whose namespaces no longer have too many ended allocations. */
+  unblockAfterCollection(store: Store): Evaluation[] {
+    const isFree = (each: Evaluation): boolean =>
+      awaitsCollection(each) && !isHeldByEndedAllocations(store, { type: "batch", namespace: each.namespace });
+    return this.#removeAll([...this.#byJob.values()].filter(isFree));
+  }
+
   /** Removes and returns the evaluations for which a log entry has made room in their quotas. */
   unblockByQuota({ rows }: ChangeSet, store: Store): Evaluation[] {
     const quotas = rows.filter(({ table }) => table === "quota_usage");
@@ -134,8 +148,16 @@ export class BlockedEvaluations {
 }
 
 /** Whether an evaluation waits for room on a node, and not just for its quota. */
-function needsRoom({ quotaLimitReached, failedTgAllocs }: Evaluation): boolean {
-  return quotaLimitReached === "" || !failedTgAllocs || !Object.values(failedTgAllocs).every(isHeldByQuotaAlone);
+function needsRoom(evaluation: Evaluation): boolean {
+  const { quotaLimitReached, failedTgAllocs } = evaluation;
+  const isLimited = quotaLimitReached !== "" || awaitsCollection(evaluation);
+  return !isLimited || !failedTgAllocs || !Object.values(failedTgAllocs).every(isHeldByQuotaAlone);
+}
+
+function awaitsCollection({ failedTgAllocs }: Evaluation): boolean {
+  return Object.values(failedTgAllocs ?? {}).some(({ quotaExhausted }) =>
+    quotaExhausted?.includes(ENDED_ALLOCATIONS_REASON),
+  );
 }
 
 function since<T>(indexes: ReadonlyMap<T, number>, snapshotIndex: number): Set<T> {

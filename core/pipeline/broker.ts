@@ -20,7 +20,7 @@ export interface Delivery {
 }
 
 interface Outstanding extends Delivery {
-  readonly deadlineMs: number;
+  readonly deliveredAtMs: number;
   readonly deliveries: number;
 }
 
@@ -82,7 +82,7 @@ export class Broker {
     if (!waiting) return undefined;
     const { evaluation } = waiting;
     const token = this.#newToken();
-    const outstanding = { evaluation, token, deadlineMs: nowMs + NACK_TIMEOUT_MS, deliveries: waiting.deliveries + 1 };
+    const outstanding = { evaluation, token, deliveredAtMs: nowMs, deliveries: waiting.deliveries + 1 };
     this.#outstanding.set(evaluation.id, outstanding);
     return { evaluation, token };
   }
@@ -94,9 +94,10 @@ export class Broker {
 
   ack(evalId: string, token: string): boolean {
     if (!this.holds(evalId, token)) return false;
-    const { evaluation, deadlineMs } = this.#outstanding.get(evalId) as Outstanding;
+    const { evaluation, deliveredAtMs } = this.#outstanding.get(evalId) as Outstanding;
     this.#forget(evaluation);
-    this.#releaseJob(evaluation, deadlineMs - NACK_TIMEOUT_MS);
+    // The time of the delivery is the latest that the broker knows here.
+    this.#releaseJob(evaluation, deliveredAtMs);
     return true;
   }
 
@@ -113,13 +114,6 @@ export class Broker {
     return true;
   }
 
-  /** Takes back an evaluation that was just handed out, without counting that as an attempt. */
-  postpone({ evaluation }: Delivery, readyAtMs: number): void {
-    const { deliveries } = this.#outstanding.get(evaluation.id) as Outstanding;
-    this.#outstanding.delete(evaluation.id);
-    this.#delayed.push({ evaluation, deliveries: deliveries - 1, readyAtMs });
-  }
-
   /**
    * Makes delayed evaluations available when their time has come, and takes back those that workers have held for too
    * long.
@@ -127,7 +121,7 @@ export class Broker {
   tick(nowMs: number): BrokerTick {
     const exhausted: Evaluation[] = [];
     for (const held of this.#outstanding.values())
-      if (held.deadlineMs <= nowMs) this.nack(held.evaluation.id, held.token, nowMs);
+      if (held.deliveredAtMs + NACK_TIMEOUT_MS <= nowMs) this.nack(held.evaluation.id, held.token, nowMs);
     for (let next = this.#delayed.peek(); next !== undefined && next.readyAtMs <= nowMs; next = this.#delayed.peek()) {
       this.#delayed.pop();
       if (!this.#known.has(next.evaluation.id)) continue;
@@ -142,7 +136,7 @@ export class Broker {
 
   /** Returns the time at which `tick` should be called next, or undefined if nothing is waiting for it. */
   nextDueMs(): number | undefined {
-    const held = [...this.#outstanding.values()].map((each) => each.deadlineMs);
+    const held = [...this.#outstanding.values()].map((each) => each.deliveredAtMs + NACK_TIMEOUT_MS);
     const delayed = this.#delayed.peek()?.readyAtMs;
     const due = Math.min(...held, delayed ?? Number.POSITIVE_INFINITY);
     return Number.isFinite(due) ? due : undefined;

@@ -14,7 +14,7 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { finishedWorkFinder, stopReasons, type Store, UsageChanges } from "#core/store";
+import { isHeldByEndedAllocations, finishedWorkFinder, stopReasons, type Store, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
 import { canStay } from "./can-stay.ts";
@@ -31,6 +31,7 @@ import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
+import { withoutNewWork } from "./ended-work.ts";
 import { QuotaBudget, type QuotaShortage } from "./quota-budget.ts";
 import { Residence } from "./residence.ts";
 import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
@@ -356,7 +357,9 @@ class Scheduling {
     yield;
     this.#queued.set(plan.group.name, 0);
     if ("pace" in plan) return yield* this.#systemPlacer(plan, jobNodes).place();
-    for (const batch of batchesOf(this.#store, plan)) {
+    const isHeld = isHeldByEndedAllocations(this.#store, this.#job);
+    for (const wanted of batchesOf(this.#store, plan)) {
+      const batch = isHeld ? withoutNewWork(this.#store, wanted, (why) => this.#fail(plan.group.name, why)) : wanted;
       const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
       let fit: Fit | undefined;
       for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all)) {

@@ -12,8 +12,8 @@ import {
 import { empty } from "#core/schema";
 import {
   absenceEndMs,
-  awaitsCollection,
   dueLaunchMs,
+  ENDED_ALLOCATIONS_REASON,
   isBroken,
   isLaunchEnding,
   isStopping,
@@ -72,14 +72,6 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
 }
 
 export function fullNamespaceWaitOf(store: Store, job: Job, bytesMax: number | undefined): JobWait | undefined {
-  if (job.status !== "dead" && awaitsCollection(store, job, bytesMax))
-    return empty(JobWait, {
-      kind: "namespace-memory",
-      message:
-        "The job is not scheduled, because the ended allocations of its namespace use too much of the servers' memory.",
-      remedy:
-        "Stop or purge the jobs that have many of them, and wait for garbage collection or run `drover system gc`.",
-    });
   const refusal = isScheduled(job) ? store.jobSizes.refusal(job.namespace, "job", bytesMax) : undefined;
   if (!refusal || refusal.ok) return undefined;
   const message = `The job is not launched, because ${refusal.failure.message}.`;
@@ -173,6 +165,12 @@ function emptyGroups({ job, groups }: Situation): JobWait[] {
 }
 
 function quotaWaits({ groups, decision: { quotaShortage, failures, annotations } }: Situation): JobWait[] {
+  if ([...failures.values()].some(({ quotaExhausted }) => quotaExhausted?.includes(ENDED_ALLOCATIONS_REASON))) {
+    const message = `The job begins no new work, because ${ENDED_ALLOCATIONS_REASON}.`;
+    const remedy =
+      "Stop the jobs that have the most of them, and wait for garbage collection or run `drover system gc`.";
+    return [empty(JobWait, { kind: "namespace-memory", message, remedy })];
+  }
   if (!quotaShortage) return [];
   const { quota } = quotaShortage;
   return groups.flatMap(({ name }) => {

@@ -253,6 +253,7 @@ export class Duties {
     if (nowMs >= this.#nextConflictsMs) {
       this.#nextConflictsMs = nowMs + MINUTE_MS;
       this.#retry(this.#blocked.unblockConflicts());
+      this.#retry(this.#blocked.unblockAfterCollection(this.#ports.store()));
     }
     this.#cancelNeedless();
     if (areDatesValid && nowMs >= this.#nextGarbageMs) {

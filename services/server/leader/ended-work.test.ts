@@ -3,6 +3,7 @@ import { orThrow } from "#core/base";
 import { persist, restore } from "#core/fsm";
 import type { Job } from "#core/model";
 import { packReport } from "#core/rpc";
+import { ENDED_BYTES_MAX } from "#core/store";
 import { ManualLeader, sampleEvaluation, sampleJob, sampleNode } from "#test/models";
 
 const node = sampleNode(1);
@@ -27,7 +28,6 @@ async function run(region: ManualLeader, id: string, known: Partial<Job>): Promi
 test("batch jobs wait while the ended allocations of their namespace use too much memory, and services do not", async () => {
   const region = new ManualLeader();
   const { allocations } = region.store;
-  region.jobBytesMax = 150_000;
   region.leader.lead(true);
   await region.nodes.register(node);
   await region.nodes.heartbeat(node.id, "s", "ready");
@@ -45,11 +45,15 @@ test("batch jobs wait while the ended allocations of their namespace use too muc
   const endedBytes = allocations.endedBytes.get("default");
   expect(endedBytes).toBeGreaterThan(100_000);
   expect(orThrow(restore(persist(region.store))).allocations.endedBytes.get("default")).toBe(endedBytes);
+  const [ballast, { endedBytes: sums }] = [ENDED_BYTES_MAX - endedBytes, allocations];
+  sums.add("default", ballast);
   expect(await run(region, "2", { type: "batch" })).toEqual([]);
   expect(await run(region, "3", { type: "service" })).not.toEqual([]);
   await region.leader.collectGarbage();
-  await region.nodes.heartbeat(node.id, "s", "ready");
-  await region.clock.pass(10_000);
-  expect(allocations.endedBytes.get("default")).toBe(0);
+  for (let second = 0; second < 65; second += 5) {
+    await region.nodes.heartbeat(node.id, "s", "ready");
+    await region.clock.pass(5000);
+  }
+  expect(sums.get("default")).toBe(ballast);
   expect(allocations.ofJob("default", "2")).not.toEqual([]);
 });
