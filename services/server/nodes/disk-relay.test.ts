@@ -57,6 +57,13 @@ test("a replacement whose node has been disconnected still gets the data", async
   expect([book.store.allocations.clientAt(next), await ask(2)]).toEqual(["unknown", expect.stringContaining(oldId)]);
 });
 
+test("a replacement that was lost while it waited is not told to start without the data", async () => {
+  const { book, old, next, ask } = moving(true);
+  book.report("complete", [old]);
+  book.report("lost", [next]);
+  expect(await ask(2)).toBe("the servers have given up the allocation that waits for it");
+});
+
 test("the data of a group that does not migrate stays on its node", async () => {
   const { book, old, ask } = moving(false);
   book.report("complete", [old]);

@@ -46,7 +46,11 @@ export class DiskRelay {
     const store = this.#ports.store();
     const { allocations } = store;
     const slot = allocations.slotOf(replacementId);
-    if (slot === undefined || allocations.columns.node.get(slot) !== store.nodes.slotOf(nodeId))
+    // The node has been away, and is about to hear that it must stop the replacement. A final answer would make it
+    // create empty folders first, which the next replacement on that node would inherit.
+    if (slot === undefined || allocations.clientAt(slot) === "lost")
+      return err("conflict", "the servers have given up the allocation that waits for it");
+    if (allocations.columns.node.get(slot) !== store.nodes.slotOf(nodeId))
       return err("denied", "only the node of the replacement may fetch it");
     const tasks = (allocations.versionAt(slot).group.tasks ?? []).map(({ name }) => name);
     let answer: Result<NodeAnswer> = err("not_found", "the servers no longer know that allocation");
