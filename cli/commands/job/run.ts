@@ -3,7 +3,7 @@ import { canonicalise } from "#core/jobspec";
 import { Job, JobRegisterResponse, nextPeriodicLaunchMs, type PeriodicConfig } from "#core/model";
 import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint, uiHint } from "#cli/shell";
 import { type CheckIndex, parseCheckToken } from "./check-index.ts";
 import { followUntilRunning } from "./confirm-running.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
@@ -79,6 +79,7 @@ async function register(context: Context, read: ReadJob, checkIndex: CheckIndex 
     if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
     const nextMs = nextPeriodicLaunchMs(completed.periodic as PeriodicConfig | null, context.nowMs());
     if (evalId === "" && nextMs !== undefined) io.out(`Approximate next launch time: ${timestamp(nextMs)}\n`);
+    else if (completed.periodic?.enabled) hint(context, "the schedule of the job has no next launch; check its dates");
     await uiHint(context, "View this job", page);
     return 0;
   }

@@ -75,7 +75,9 @@ function parseCount(text: string): Result<number> {
   return isWhole
     ? ok(Number(text))
     : err("invalid", `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`, {
-        hint: "give a whole number as the last argument, after the job and the group",
+        hint: text.startsWith("-")
+          ? "write options before the other arguments"
+          : "give a whole number as the last argument, after the job and the group",
       });
 }
 
