@@ -32,6 +32,7 @@ test.each<[object, object]>([
   [{ security_opt: ["seccomp=unconfined"] }, privileged],
   [{ logging: { config: { path: "/etc/passwd" } } }, privileged],
   [{ ulimit: { rtprio: "0:99" } }, privileged],
+  [{ mac_address: "02:42:ac:11:00:02" }, privileged],
   [{ ulimit: { RLIMIT_NICE: "-1" } }, privileged],
   [{ cap_add: ["CAP_NET_RAW"] }, { allow_caps: ["net_raw"] }],
   [{ cap_add: ["all"] }, { allow_caps: ["ALL"] }],

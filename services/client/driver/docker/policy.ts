@@ -50,6 +50,8 @@ function privilegeIn(config: ContainerConfig): string | undefined {
   for (const key of ["pid_mode", "ipc_mode", "uts_mode", "userns_mode", "cgroupns"] as const)
     if (!PRIVATE_MODES.includes(config[key])) return `${key} = "${config[key]}"`;
   if (config.network_mode.includes(":")) return `network_mode = "${config.network_mode}"`;
+  // The daemon refuses an IP address that is in use, but not a MAC address, which would take the traffic of its owner.
+  if (config.mac_address !== "") return "mac_address";
   // A task with a higher priority can keep the agent and all other tasks from the processors.
   const priority = Object.entries(config.ulimit).find(([name, value]) => raisesPriority(name, value));
   if (priority) return `ulimit.${priority[0]} = "${priority[1]}"`;
