@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { type isolationPlugin, type isolationTask, type SettingValues, usualCapabilities } from "#core/drivers";
+import { ENVOY_DRIVER } from "#core/model";
 import { findUser, groupsOf, type User } from "#client/process";
 
 export type IsolationOptions = SettingValues<typeof isolationPlugin>;
@@ -50,7 +51,9 @@ export function grantPrivileges(policy: Policy, userName: string, requested: Req
  * Checks the user against `user.denylist`. Users are compared by uid, because a job could otherwise write `0` for root.
  */
 function refuseUser({ driver, clientOptions }: Policy, user: User): string | undefined {
-  if (!namesIn(clientOptions["user.checked_drivers"] ?? driver).includes(driver)) return undefined;
+  // Any job can name the driver envoy, and the lists that operators bring along from Nomad do not contain it.
+  const checked = [ENVOY_DRIVER, ...namesIn(clientOptions["user.checked_drivers"] ?? driver)];
+  if (!checked.includes(driver)) return undefined;
   const denied = namesIn(clientOptions["user.denylist"] ?? clientOptions["user.blacklist"] ?? "root");
   if (!denied.map((name) => findUser(name)).some((found) => found.ok && found.value.uid === user.uid)) return undefined;
   return `running as user "${user.name}" is disallowed; choose another user, or change the client option "user.denylist"`;
