@@ -200,10 +200,9 @@ class Restart {
   }
 
   async #awaitReplacement(id: string): Promise<Result<Allocation>> {
-    const last = await this.#await(id, (alloc) => haveMainTasksStarted(alloc) || alloc.desiredStatus !== "run");
-    return last.ok && !haveMainTasksStarted(last.value)
-      ? this.#failed(id, "it was stopped before its tasks ran")
-      : last;
+    const isDone = (alloc: Allocation): boolean => haveMainTasksStarted(alloc) || hasFinished(alloc);
+    const last = await this.#await(id, (alloc) => isDone(alloc) || alloc.desiredStatus !== "run");
+    return last.ok && !isDone(last.value) ? this.#failed(id, "it was stopped before its tasks ran") : last;
   }
 
   async #await(id: string, isDone: (alloc: Allocation) => boolean): Promise<Result<Allocation>> {
@@ -271,9 +270,7 @@ function haveMainTasksStarted({ job, taskGroup, clientStatus, taskStates }: Allo
       (isTaskPaused(state) || (state.state !== "pending" && state.startedAtMs !== null && !state.failed))
     );
   };
-  return (
-    ["running", "complete"].includes(clientStatus) && tasks.filter(({ lifecycle }) => !lifecycle).every(hasStarted)
-  );
+  return clientStatus === "running" && tasks.filter(({ lifecycle }) => !lifecycle).every(hasStarted);
 }
 
 /** Whether a task has been restarted, and is now running or has already exited. */
