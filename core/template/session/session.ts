@@ -9,7 +9,7 @@ import type { Limits } from "./limits.ts";
 
 /** The maximum number of dependencies of one template. The caller has to watch every one of them. */
 const DEPENDENCIES_MAX = 10_000;
-/** The limits for remembering variables that a template has read although they are not set. It can make up any number. */
+/** The limits for remembering variables that a template has read although they are not set. It can compute any number of names. */
 const UNSET_NAMES_MAX = 100;
 const UNSET_NAME_LENGTH_MAX = 256;
 
@@ -130,8 +130,8 @@ export class Session {
 
   /** Returns a variable of the task's environment. The rendering ends at a variable whose value is unknown. */
   variable(name: string): string | undefined {
-    const isSmall = this.variables.size < UNSET_NAMES_MAX && name.length <= UNSET_NAME_LENGTH_MAX;
-    if (isSmall || this.host.environment.has(name)) this.variables.add(name);
+    const mayRemember = this.variables.size < UNSET_NAMES_MAX && name.length <= UNSET_NAME_LENGTH_MAX;
+    if (mayRemember || this.host.environment.has(name)) this.variables.add(name);
     if (!this.host.unknownVariables?.includes(name)) return this.host.environment.get(name);
     this.wait({ kind: "environment", name: `env(${name})` });
     throw new CallFault(`the value of ${name} is not known`);

@@ -101,8 +101,9 @@ export class TemplateHistory {
   note(id: string, origin: Origin, pass: Pass, existing: string | undefined, explain: () => LastChange): Pass {
     const mark = this.#marks[id];
     if (this.hasInputs(id, origin.inputs) && this.isLastOutput(id, existing)) {
-      // Earlier versions did not record the variables.
-      if (mark && mark.variables === undefined) this.#marks = { ...this.#marks, [id]: { ...mark, ...origin } };
+      // Earlier versions did not record the variables. They are certain only if they give the same output again.
+      if (mark && mark.variables === undefined && pass.output === existing)
+        this.#marks = { ...this.#marks, [id]: { ...mark, ...origin } };
       return { ...pass, output: existing, writes: [] };
     }
     const output = hashOf(pass.output);
