@@ -43,7 +43,6 @@ export {
   resultOf,
 } from "./failure.ts";
 export { matchesGlob } from "./glob.ts";
-export { BoundedQueues } from "./bounded-queues.ts";
 export { FairQueue } from "./fair-queue.ts";
 export { Heap } from "./heap.ts";
 export { isUuid, shortId, UUID_BYTES, uuidBytesFrom, uuidFromBytes, uuidFrom, uuidToBytes } from "./ids.ts";

@@ -18,3 +18,4 @@ export { Maintenance } from "./maintenance.ts";
 export { Services } from "./services.ts";
 export { type Deregistration, Jobs, type Registration, type Tagged } from "./jobs.ts";
 export type { JobLimits } from "./admission.ts";
+export { SerialQueues } from "./serial-queues.ts";

@@ -7,13 +7,14 @@ import {
   type JobChange,
   type Requester,
 } from "#core/admission";
-import { BoundedQueues, err, ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import { listed } from "#core/jobspec";
 import { type AdmissionPolicy, type Job, Namespace } from "#core/model";
 import { empty } from "#core/schema";
 import type { StatePorts } from "./launch.ts";
 import { namespaceNamed } from "./namespaces.ts";
 import type { PolicyEvaluator } from "./policy-evaluator.ts";
+import { SerialQueues } from "./serial-queues.ts";
 
 /** The maximum number of job changes that wait for admission policies in one namespace. */
 const NAMESPACE_WAITING_MAX = 128;
@@ -43,7 +44,7 @@ interface Admitted {
 export class AdmissionPolicies {
   readonly #ports: Pick<StatePorts, "store" | "propose">;
   readonly #evaluator: PolicyEvaluator;
-  readonly #queues = new BoundedQueues(NAMESPACE_WAITING_MAX);
+  readonly #queues = new SerialQueues(NAMESPACE_WAITING_MAX);
 
   constructor(ports: Pick<StatePorts, "store" | "propose">, evaluator: PolicyEvaluator) {
     this.#ports = ports;

@@ -1,6 +1,7 @@
-import { BoundedQueues, err, type Result } from "#core/base";
+import { err, type Result } from "#core/base";
 import type { Command } from "#core/fsm";
 import { checkProposedSource, parseProposedEntry, type SourceChange } from "#core/native-mesh";
+import { SerialQueues } from "#server/jobs";
 import { Authority } from "./authority.ts";
 import type { MeshPorts, Written } from "./ports.ts";
 import { Sessions } from "./sessions.ts";
@@ -17,7 +18,7 @@ export class Mesh {
   readonly subjects: Subjects;
   readonly sessions: Sessions;
   readonly #ports: MeshPorts;
-  readonly #writes = new BoundedQueues(NAMESPACE_WRITES_MAX);
+  readonly #writes = new SerialQueues(NAMESPACE_WRITES_MAX);
 
   constructor(ports: MeshPorts) {
     this.#ports = ports;
@@ -49,7 +50,7 @@ export class Mesh {
 
   /**
    * Writes the changes of a namespace one at a time. Every server checks a change while it applies it, which can take a
-   * third of a second, so a long row of them in the log would hold up the writes of everybody else.
+   * third of a second, so many of them in succession would hold up the writes of everybody else.
    */
   async #write(namespace: string, command: Command): Promise<Result<Written>> {
     const { clock, timers, propose } = this.#ports;
