@@ -1,7 +1,7 @@
 import { type Evaluation, isHeldByQuotaAlone } from "#core/model";
 import {
   type ChangeSet,
-  ENDED_ALLOCATIONS_REASON,
+  hasTooManyEndedAllocations,
   isHeldByEndedAllocations,
   type JobCounts,
   rowKey,
@@ -85,7 +85,7 @@ export class BlockedEvaluations {
   /** Removes and returns the evaluations whose namespaces no longer have too many ended allocations. */
   unblockAfterCollection(store: Store): Evaluation[] {
     const isFree = (each: Evaluation): boolean =>
-      awaitsCollection(each) && !isHeldByEndedAllocations(store, { type: "batch", namespace: each.namespace });
+      awaitsCollection(each) && !hasTooManyEndedAllocations(store, each.namespace);
     return this.#removeAll([...this.#byJob.values()].filter(isFree));
   }
 
@@ -155,9 +155,7 @@ function needsRoom(evaluation: Evaluation): boolean {
 }
 
 function awaitsCollection({ failedTgAllocs }: Evaluation): boolean {
-  return Object.values(failedTgAllocs ?? {}).some(({ quotaExhausted }) =>
-    quotaExhausted?.includes(ENDED_ALLOCATIONS_REASON),
-  );
+  return Object.values(failedTgAllocs ?? {}).some(isHeldByEndedAllocations);
 }
 
 function since<T>(indexes: ReadonlyMap<T, number>, snapshotIndex: number): Set<T> {

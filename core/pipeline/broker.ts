@@ -96,7 +96,7 @@ export class Broker {
     if (!this.holds(evalId, token)) return false;
     const { evaluation, deliveredAtMs } = this.#outstanding.get(evalId) as Outstanding;
     this.#forget(evaluation);
-    // The time of the delivery is the latest that the broker knows here.
+    // `ack` is not given the time, so the time of the delivery stands in for it.
     this.#releaseJob(evaluation, deliveredAtMs);
     return true;
   }

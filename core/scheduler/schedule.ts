@@ -14,7 +14,7 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { isHeldByEndedAllocations, finishedWorkFinder, stopReasons, type Store, UsageChanges } from "#core/store";
+import { hasTooManyEndedAllocations, finishedWorkFinder, stopReasons, type Store, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
 import { canStay } from "./can-stay.ts";
@@ -31,7 +31,7 @@ import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
-import { withoutNewWork } from "./ended-work.ts";
+import { HeldWork } from "./ended-work.ts";
 import { QuotaBudget, type QuotaShortage } from "./quota-budget.ts";
 import { Residence } from "./residence.ts";
 import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
@@ -188,6 +188,7 @@ class Scheduling {
   /** Undefined if the job may not preempt others. */
   readonly #preemptions: Preemptions | undefined;
   readonly #quota: QuotaBudget | undefined;
+  readonly #held: HeldWork | undefined;
   readonly #search: TextSearch;
   readonly #residence: Residence;
   readonly #slotsOfGroup = new Map<string, number[]>();
@@ -213,6 +214,8 @@ class Scheduling {
     const priorityMax = evictablePriority(input.store, job);
     if (priorityMax > 0) this.#preemptions = new Preemptions(input.store, job, priorityMax, this.#changes);
     this.#quota = QuotaBudget.of(input.store, job, input.inFlight);
+    if (job.type === "batch" && hasTooManyEndedAllocations(input.store, job.namespace))
+      this.#held = new HeldWork(input.store);
     this.#search = new TextSearch(input.store.nodes.size);
     this.#residence = new Residence(input.store, job, this.#search);
     this.#rollout = isRolledOut(job) ? rolloutOf(input.store, job, slots, input.nowMs) : undefined;
@@ -242,6 +245,7 @@ class Scheduling {
     }
     yield;
     const quotaShortage = this.#quota?.reportRefusals(this.#failures, this.#queued);
+    this.#held?.reportRefusals(this.#failures, this.#queued);
     const deployment = this.#newDeployment(plans, targets);
     const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, plans, this.#rollout);
     const updates = plans.map((plan): [string, DesiredUpdates] => [
@@ -357,9 +361,8 @@ class Scheduling {
     yield;
     this.#queued.set(plan.group.name, 0);
     if ("pace" in plan) return yield* this.#systemPlacer(plan, jobNodes).place();
-    const isHeld = isHeldByEndedAllocations(this.#store, this.#job);
     for (const wanted of batchesOf(this.#store, plan)) {
-      const batch = isHeld ? withoutNewWork(this.#store, wanted, (why) => this.#fail(plan.group.name, why)) : wanted;
+      const batch = this.#held?.limitBatch(wanted) ?? wanted;
       const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
       let fit: Fit | undefined;
       for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all)) {

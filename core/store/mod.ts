@@ -19,7 +19,12 @@ export { type ChangeSet, type TableName } from "./change.ts";
 export { freeze, type FrozenStore } from "./frozen-store.ts";
 export type { JobCounts } from "./job-counts.ts";
 export type { JobScalingPolicy } from "./job-indexes.ts";
-export { ENDED_ALLOCATIONS_REASON, ENDED_BYTES_MAX, isHeldByEndedAllocations } from "./ended-work.ts";
+export {
+  ENDED_ALLOCATIONS_REASON,
+  ENDED_BYTES_MAX,
+  hasTooManyEndedAllocations,
+  isHeldByEndedAllocations,
+} from "./ended-work.ts";
 export { jobBytes } from "./job-sizes.ts";
 export { groupOf, type GroupVersion } from "./group-version.ts";
 export {

@@ -15,6 +15,7 @@ import {
   dueLaunchMs,
   ENDED_ALLOCATIONS_REASON,
   isBroken,
+  isHeldByEndedAllocations,
   isLaunchEnding,
   isStopping,
   nextAttemptAt,
@@ -135,6 +136,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
   const waits: JobWait[] = [];
   for (const find of [
     emptyGroups,
+    endedAllocationWaits,
     quotaWaits,
     schedulerWaits,
     predecessorWaits,
@@ -164,18 +166,19 @@ function emptyGroups({ job, groups }: Situation): JobWait[] {
     });
 }
 
+function endedAllocationWaits({ decision: { failures } }: Situation): JobWait[] {
+  if (![...failures.values()].some(isHeldByEndedAllocations)) return [];
+  const message = `The job begins no new work, because ${ENDED_ALLOCATIONS_REASON}.`;
+  const remedy = "Stop the jobs that have the most of them, and wait for garbage collection or run `drover system gc`.";
+  return [empty(JobWait, { kind: "namespace-memory", message, remedy })];
+}
+
 function quotaWaits({ groups, decision: { quotaShortage, failures, annotations } }: Situation): JobWait[] {
-  if ([...failures.values()].some(({ quotaExhausted }) => quotaExhausted?.includes(ENDED_ALLOCATIONS_REASON))) {
-    const message = `The job begins no new work, because ${ENDED_ALLOCATIONS_REASON}.`;
-    const remedy =
-      "Stop the jobs that have the most of them, and wait for garbage collection or run `drover system gc`.";
-    return [empty(JobWait, { kind: "namespace-memory", message, remedy })];
-  }
   if (!quotaShortage) return [];
   const { quota } = quotaShortage;
   return groups.flatMap(({ name }) => {
-    const reasons = failures.get(name)?.quotaExhausted;
-    if (!reasons) return [];
+    const reasons = failures.get(name)?.quotaExhausted?.filter((reason) => reason !== ENDED_ALLOCATIONS_REASON);
+    if (!reasons?.length) return [];
     const message = `Quota ${JSON.stringify(quota)} holds back task group ${JSON.stringify(name)}: ${reasons.join(", ")}.`;
     const advice = annotations.desiredTgUpdates?.[name]?.canary
       ? "Canaries need quota beside the old allocations. Update without canaries"

@@ -1,6 +1,7 @@
 /** The checks that refuse an otherwise valid job, with their error messages. */
 import { err, type Result } from "#core/base";
 import { isParameterized, type Job, type JobPlanResponse } from "#core/model";
+import { ENDED_ALLOCATIONS_REASON } from "#core/store";
 
 /**
  * Refuses `scaling` in a system job. This is not part of `validateJob`, because Nomad's validation accepts such a job
@@ -32,7 +33,9 @@ export function refuseKindChange(existing: Job | undefined, job: Job): Result<ne
 
 /** Refuses a job whose dry run has exhausted the quota of its namespace. */
 export function refuseOverQuota({ failedTgAllocs }: JobPlanResponse): Result<never> | undefined {
-  const reasons = Object.values(failedTgAllocs ?? {}).flatMap(({ quotaExhausted }) => quotaExhausted ?? []);
+  const reasons = Object.values(failedTgAllocs ?? {})
+    .flatMap(({ quotaExhausted }) => quotaExhausted ?? [])
+    .filter((reason) => reason !== ENDED_ALLOCATIONS_REASON);
   if (reasons.length === 0) return undefined;
   return err("bad_request", `the job does not fit into the quota of its namespace: ${reasons.join(", ")}`, {
     hint: "`drover quota status` shows the limits and their usage",

@@ -46,8 +46,8 @@ export class DiskRelay {
     const store = this.#ports.store();
     const { allocations } = store;
     const slot = allocations.slotOf(replacementId);
-    // The node has been away, and is about to hear that it must stop the replacement. A final answer would make it
-    // create empty folders first, which the next replacement on that node would inherit.
+    // A lost replacement is about to be stopped, and an unknown one may return with the servers' data directory. A final
+    // answer would make the node create empty folders, which would then take the place of the data.
     if (slot === undefined || allocations.clientAt(slot) === "lost")
       return err("conflict", "the servers have given up the allocation that waits for it");
     if (allocations.columns.node.get(slot) !== store.nodes.slotOf(nodeId))
