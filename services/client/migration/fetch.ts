@@ -13,6 +13,7 @@ import {
   type Timers,
 } from "#core/base";
 import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
+import { syncInBackground } from "#client/state";
 import { isDiskFull, removeTree, syncTree } from "#client/task";
 import { sleep } from "#client/waiting";
 import { DiskWriter, type Received } from "./receive.ts";
@@ -105,6 +106,8 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
     // Sync before the rename. Otherwise, a power failure could leave the renamed folder without its content.
     await syncTree(inner, fetch.signal);
     await rename(inner, fetch.root);
+    // The old node deletes its copy once the tasks run, so a power failure must not undo the rename after that.
+    await syncInBackground(dirname(fetch.root));
     return ok(received);
   } catch (thrown) {
     return { ok: false, failure: failureOf(thrown) };

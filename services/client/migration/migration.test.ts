@@ -3,6 +3,7 @@ import {
   linkSync,
   mkdirSync,
   mkdtempSync,
+  promises,
   readdirSync,
   readFileSync,
   rmSync,
@@ -10,11 +11,14 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { AnswerFrame } from "#core/rpc";
+import { ManualTime } from "#test/clients";
 import { entry } from "./entries.ts";
+import { fetchDisk } from "./fetch.ts";
 import { DiskWriter } from "./receive.ts";
 import { readDisk } from "./send.ts";
 
@@ -72,4 +76,29 @@ test.each<[string, AnswerFrame[], string]>([
   expect(readdirSync(at("outside"))).toEqual(["secret"]);
   expect(readFileSync(at("outside/secret"), "utf8")).toBe("secret");
   expect(statSync(at("outside/secret"))).toMatchObject({ mode: 0o100600, uid: process.geteuid?.(), nlink: 1 });
+});
+
+test("the folder of the allocation is synced into place before the transfer counts as complete", async () => {
+  const [root, time, { open }] = [at("new/allocation"), new ManualTime(), promises];
+  const opened: [path: unknown, isInPlace: boolean][] = [];
+  const spy = vi.spyOn(promises, "open").mockImplementation((path, ...rest) => {
+    opened.push([path, existsSync(root)]);
+    return open(path, ...rest);
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const fetched = await fetchDisk({
+    root,
+    tasks: ["web"],
+    sizeMib: 1,
+    clock: time,
+    timers: time,
+    signal: new AbortController().signal,
+    open: () => readDisk(at("old"), ["web"]),
+    delayed: () => undefined,
+  });
+  expect([fetched.ok, opened.at(-1)]).toEqual([true, [at("new"), true]]);
 });
