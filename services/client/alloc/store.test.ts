@@ -3,7 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { ExactNumber, ok, orThrow } from "#core/base";
+import { TaskState } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
+import { empty } from "#core/schema";
 import { AllocStore } from "#client/alloc";
 import { writeChecked } from "#client/state";
 import { allocationOf, jobOf, ManualTime, MemoryLogger, shellTask } from "#test/clients";
@@ -139,15 +141,23 @@ test("damaged files are removed with their allocation, or by the next agent if i
   rmSync(folder, { recursive: true });
 });
 
-test("the end of a task is synced even if it is not reported", async () => {
+test("the end, restart or pause of a task and the state of a sticky disk are synced even if they are not reported", async () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-store-"));
   const timers = new ManualTime();
   const store = new AllocStore({ stateDirectory: folder, timers, logger: new MemoryLogger() });
   const sync = vi.spyOn(store, "syncProgress");
-  for (const [id, phase] of Object.entries({ busy: "running", ended: "dead", removed: "dead" }))
-    store.writeProgress(id, { tasks: { main: { phase } } } as unknown as AllocSnapshot);
+  const write = (id: string, phase: string, known: Partial<TaskState> = {}): void =>
+    store.writeProgress(id, { tasks: { main: { phase, state: empty(TaskState, known) } } } as unknown as AllocSnapshot);
+  const job = jobOf("job", "service", [shellTask("main", "true")]);
+  const ephemeralDisk = { sticky: true, migrate: false, sizeMb: 300 };
+  const taskGroups = (job.taskGroups ?? []).map((group) => ({ ...group, ephemeralDisk }));
+  store.writeAllocation(allocationOf("sticky", { ...job, taskGroups }));
+  for (const id of ["busy", "sticky"]) write(id, "running");
+  for (const id of ["ended", "removed"]) write(id, "dead");
+  write("restarted", "running", { restarts: 1 });
+  write("paused", "killing", { paused: "force_pause" });
   store.remove("removed");
   await timers.pass(200);
-  expect(sync.mock.calls).toEqual([[["ended"]]]);
+  expect(sync.mock.calls).toEqual([[["sticky", "ended", "restarted", "paused"]]]);
   rmSync(folder, { recursive: true });
 });

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, storageHint, type TimerHandle, type Timers } from "#core/base";
-import type { Allocation } from "#core/model";
+import { type Allocation, hasStickyDisk } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
 import {
   appendChecked,
@@ -105,7 +105,8 @@ export class AllocStore {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
     this.#progress.set(allocId, progress);
     this.#writeEnds(allocId, progress);
-    if (this.#endCounts.get(allocId)) this.#syncSoon(allocId);
+    if (this.#endCounts.get(allocId) || isCostlyToLose(this.#allocations.get(allocId), progress))
+      this.#syncSoon(allocId);
     if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
     this.#sync.changed(path);
     const left = this.#appendsLeft.get(allocId) ?? 0;
@@ -338,6 +339,16 @@ export class AllocStore {
   #path(allocId: string, suffix: string): string {
     return join(this.#directory, `${allocId}${suffix}`);
   }
+}
+
+/**
+ * The system writes renames and removals to the disk long before the contents of files. After a power failure, the data of
+ * a sticky disk would be in a folder that no allocation claims, or older progress would name a run that is gone.
+ */
+function isCostlyToLose(allocation: Allocation | undefined, { tasks }: AllocSnapshot): boolean {
+  const group = allocation?.job?.taskGroups?.find(({ name }) => name === allocation.taskGroup);
+  if (group && hasStickyDisk(group)) return true;
+  return Object.values(tasks).some(({ state }) => state.restarts > 0 || state.paused !== "");
 }
 
 function isInterrupting({ isStopping, tasks }: AllocSnapshot): boolean {
