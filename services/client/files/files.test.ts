@@ -262,6 +262,14 @@ describe("folders that a task has filled", () => {
     await Promise.all(all);
   });
 
+  test("the readers of one allocation do not hold up those of another", async () => {
+    let ended = 0;
+    const crowd = Array.from({ length: 200 }, () => files.read("missing", 0).then(() => ended++));
+    expect((await new AllocFiles(outside).read("missing", 0)).ok).toBe(false);
+    expect(ended).toBeLessThan(5);
+    await Promise.all(crowd);
+  });
+
   test("a large folder is listed in order, without a call for each entry at once", async () => {
     fill("main/local/sub/", 1000);
     const all = Promise.all([files.list("main/local/sub"), files.list("main/local/sub")]);

@@ -15,6 +15,11 @@ export const LOG_FOLDER = "alloc/logs";
 /** The number of files that are measured in one turn of the event loop. */
 const FILES_PER_TURN = 250;
 
+interface ListedLog extends LogPlace {
+  /** The numbers of the files that the last listing of the folder has found. */
+  listed: readonly number[];
+}
+
 interface Position {
   readonly index: number;
   readonly at: number;
@@ -25,10 +30,11 @@ interface Position {
  * read to its end. If the reader is slower than the rotation, it continues with the oldest file that is left.
  */
 export async function* streamLogs(
-  place: LogPlace,
+  log: LogPlace,
   request: StreamRequest,
   signal: AbortSignal,
 ): AsyncGenerator<StreamFrame> {
+  const place: ListedLog = { ...log, listed: [] };
   using watch = request.follow ? new FolderWatch(place.root, LOG_FOLDER) : undefined;
   let position = await firstPosition(place, request, signal);
   while (!signal.aborted) {
@@ -44,7 +50,7 @@ export async function* streamLogs(
  * is one.
  */
 async function* readOne(
-  place: LogPlace,
+  place: ListedLog,
   { index, at }: Position,
   watch: FolderWatch | undefined,
   signal: AbortSignal,
@@ -75,15 +81,18 @@ async function* pause(watch: FolderWatch | undefined, signal: AbortSignal): Asyn
 }
 
 async function indexesOf({ root, prefix }: LogPlace): Promise<number[]> {
-  await ownTurn();
+  await ownTurn(root);
   const found = findInside(root, LOG_FOLDER, "stat");
   if (!found.ok) return [];
   using folder = found.value;
   return logIndexes(folder.path, prefix);
 }
 
-async function nextAfter(place: LogPlace, index: number): Promise<Position | undefined> {
-  const next = (await indexesOf(place)).find((candidate) => candidate > index);
+async function nextAfter(place: ListedLog, index: number): Promise<Position | undefined> {
+  // Listing the folder for each of its files would take quadratic time.
+  const isLater = (candidate: number): boolean => candidate > index;
+  if (!place.listed.some(isLater)) place.listed = await indexesOf(place);
+  const next = place.listed.find(isLater);
   return next === undefined ? undefined : { index: next, at: 0 };
 }
 
@@ -102,7 +111,7 @@ async function firstPosition(
   using folder = found.value;
   const files: { readonly index: number; readonly size: number }[] = [];
   for (const indexes of slicesOf(await indexesOf({ root, prefix }), FILES_PER_TURN)) {
-    await ownTurn();
+    await ownTurn(root);
     if (signal.aborted) return undefined;
     for (const index of indexes)
       files.push({ index, size: regularFileIn(folder, logFileName(prefix, index))?.size ?? 0 });

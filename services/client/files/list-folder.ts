@@ -19,11 +19,11 @@ const largeFolders = new Semaphore(1);
  */
 export async function listFolder(folder: string, owner: string, signal?: AbortSignal): Promise<AllocFileInfo[]> {
   const names = await namesIn(folder, ENTRIES_PER_TURN + 1);
-  if (names.length <= ENTRIES_PER_TURN) return infosOf(folder, names, signal);
+  if (names.length <= ENTRIES_PER_TURN) return infosOf(folder, names, owner, signal);
   await new Promise<void>((resolve) => largeFolders.acquire(resolve, owner));
   try {
     signal?.throwIfAborted();
-    return await infosOf(folder, await namesIn(folder, ENTRIES_MAX), signal);
+    return await infosOf(folder, await namesIn(folder, ENTRIES_MAX), owner, signal);
   } finally {
     largeFolders.release();
   }
@@ -36,10 +36,15 @@ async function namesIn(folder: string, countMax: number): Promise<string[]> {
   return names.sort();
 }
 
-async function infosOf(folder: string, names: readonly string[], signal?: AbortSignal): Promise<AllocFileInfo[]> {
+async function infosOf(
+  folder: string,
+  names: readonly string[],
+  owner: string,
+  signal?: AbortSignal,
+): Promise<AllocFileInfo[]> {
   const infos: AllocFileInfo[] = [];
   for (const slice of slicesOf(names, ENTRIES_PER_TURN)) {
-    await ownTurn();
+    await ownTurn(owner);
     signal?.throwIfAborted();
     infos.push(...slice.flatMap((name) => infoOf(folder, name) ?? []));
   }

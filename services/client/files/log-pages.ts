@@ -30,7 +30,7 @@ interface Piece extends LogPosition {
 
 /** Lists the files of a log from the number `first` on, the oldest first. */
 export async function logFiles({ root, prefix }: LogPlace, first = 0): Promise<LogFile[]> {
-  await ownTurn();
+  await ownTurn(root);
   const found = findInside(root, LOG_FOLDER, "stat");
   if (!found.ok) return [];
   using folder = found.value;

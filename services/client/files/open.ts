@@ -30,7 +30,7 @@ export function regularFileIn(folder: Pinned, name: string): Stats | undefined {
 /** Opens a regular file of an allocation for reading, unless it is a secret. */
 export async function openInside(root: string, wanted: string): Promise<Result<FileHandle>> {
   // A task can make each search take milliseconds, and a caller may try thousands of files without ever waiting.
-  await ownTurn();
+  await ownTurn(root);
   const found = findInside(root, wanted, "open");
   if (!found.ok) return found;
   using file = found.value;

@@ -1,19 +1,21 @@
-import { Semaphore } from "#core/base";
+import { FairQueue } from "#core/base";
 
 /** All readers share this, as they share the event loop of the process. */
-const turns = new Semaphore(1);
+const waiting = new FairQueue<() => void>();
 
 /**
  * Resolves in a turn of the event loop that no other caller gets. A task decides how many files its folders have, and its
  * owner how many requests read them. If all those requests worked in the same turn, the node would miss its heartbeats.
+ * Callers take turns by `root`, the folder of their allocation, so that its readers cannot hold up those of others.
  */
-export function ownTurn(): Promise<void> {
+export function ownTurn(root: string): Promise<void> {
   return new Promise((resolve) => {
-    turns.acquire(() =>
-      setImmediate(() => {
-        resolve();
-        turns.release();
-      }),
-    );
+    waiting.push(root, resolve);
+    if (waiting.size === 1) setImmediate(giveTurn);
   });
+}
+
+function giveTurn(): void {
+  waiting.shift()?.();
+  if (waiting.size > 0) setImmediate(giveTurn);
 }
