@@ -105,14 +105,15 @@ export class AllocStore {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
     this.#progress.set(allocId, progress);
     this.#writeEnds(allocId, progress);
-    if (this.#endCounts.get(allocId) || isCostlyToLose(this.#allocations.get(allocId), progress))
-      this.#syncSoon(allocId);
+    if (this.#endCounts.get(allocId)) this.#syncSoon(allocId);
     if (isFinal && !this.#unwritten.has(path) && contains(path, progress)) return;
     this.#sync.changed(path);
     const left = this.#appendsLeft.get(allocId) ?? 0;
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
     if (this.#unwritten.has(path) && isInterrupting(progress)) writeOnFullDisk(path, progress);
+    // On a full disk, the files may not exist yet, and their sync would only add a second error to the log.
+    if (this.isStored(allocId) && isCostlyToLose(this.#allocations.get(allocId), progress)) this.#syncSoon(allocId);
   }
 
   /** Stores progress for a caller that cannot wait for free space. On a full disk, the file is overwritten in place. */
