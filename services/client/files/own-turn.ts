@@ -1,7 +1,7 @@
-import { FairQueue } from "#core/base";
+import { Semaphore } from "#core/base";
 
 /** All readers share this, as they share the event loop of the process. */
-const waiting = new FairQueue<() => void>();
+const turns = new Semaphore(1);
 
 /**
  * Resolves in a turn of the event loop that no other caller gets. A task decides how many files its folders have, and its
@@ -10,12 +10,10 @@ const waiting = new FairQueue<() => void>();
  */
 export function ownTurn(root: string): Promise<void> {
   return new Promise((resolve) => {
-    waiting.push(root, resolve);
-    if (waiting.size === 1) setImmediate(giveTurn);
+    const begin = (): void => {
+      resolve();
+      turns.release();
+    };
+    turns.acquire(() => setImmediate(begin), root);
   });
-}
-
-function giveTurn(): void {
-  waiting.shift()?.();
-  if (waiting.size > 0) setImmediate(giveTurn);
 }
