@@ -110,7 +110,8 @@ async function firstPosition(
   if (!found.ok) return undefined;
   using folder = found.value;
   const files: { readonly index: number; readonly size: number }[] = [];
-  for (const indexes of slicesOf(await indexesOf({ root, prefix }), FILES_PER_TURN)) {
+  await ownTurn(root);
+  for (const indexes of slicesOf(logIndexes(folder.path, prefix), FILES_PER_TURN)) {
     await ownTurn(root);
     if (signal.aborted) return undefined;
     for (const index of indexes)
