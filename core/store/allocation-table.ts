@@ -336,8 +336,8 @@ export class AllocationTable {
   /** Replaces one of the variable-length parts of a row. */
   setPart(part: "control" | "details" | "services", slot: number, bytes: Uint8Array): void {
     const column = this.columns[part];
-    const growth = bytes.length - this.bytes.sizeOf(column.get(slot));
-    if (!this.isLiveAt(slot)) this.endedBytes.add(this.jobAt(slot).namespace, growth);
+    if (!this.isLiveAt(slot))
+      this.endedBytes.add(this.jobAt(slot).namespace, bytes.length - this.bytes.sizeOf(column.get(slot)));
     this.bytes.free(column.get(slot));
     column.set(slot, this.bytes.put(bytes));
   }
